@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.diagram.page import ReportColumn, ReportTable
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.timeline import (
-    NOUN_BY_SYMPTOM,
     describe_bursts,
     describe_leader_change,
     explain_symptom,
@@ -16,6 +15,7 @@ from zabcheck.reports.text.timeline import (
     format_servers,
 )
 from zabcheck.traces.results.incident import format_log_time
+from zabcheck.traces.symptoms import SYMPTOMS
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.timeline import IncidentTimeline
@@ -51,7 +51,7 @@ def build_timeline_tables(timeline: IncidentTimeline | None) -> tuple[ReportTabl
         ),
         tuple(
             (
-                NOUN_BY_SYMPTOM[total.symptom],
+                SYMPTOMS[total.symptom].noun,
                 format_servers([total.server]),
                 format_count(total.count),
                 format_duration(total.max_milliseconds / 1000) if total.max_milliseconds else "",

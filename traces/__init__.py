@@ -5,6 +5,7 @@ Terms:
 - A *recording* is the evidence from one ensemble: server logs, data directories, packet captures and client
   histories.
 - An *event* is one observation from a recording (`event`). `jsonl` stores events.
+- A *symptom* is an operational problem that a server logs. Their table, `symptoms`, is part of the event schema.
 - A *track* is the ordered event stream of one source, such as one server's log.
 - A *view* is a recording with one log selected for each server, since a server may have several.
 - A *finding* is a property violation, with the events that show it.

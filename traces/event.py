@@ -15,11 +15,12 @@ first paragraphs to ``docs/reference/events.md``.
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
 from zabcheck.format_versions import EVENT_LOG
+from zabcheck.traces.symptoms import SYMPTOMS
 
 SCHEMA = EVENT_LOG.version
 """The schema version. Incremented when a field or kind is removed or changes its meaning."""
@@ -37,27 +38,11 @@ class Hex(int):
 RoleName = Literal["looking", "following", "leading", "observing"]
 PhaseName = Literal["election", "discovery", "synchronization", "broadcast"]
 ModeName = Literal["diff", "trunc", "snap"]
-SymptomName = Literal[
-    "disk full",
-    "disk unwritable",
-    "out of memory",
-    "zxid out of order",
-    "jvm pause",
-    "slow fsync",
-    "configuration error",
-    "tls failure",
-    "sasl failure",
-    "request too large",
-    "learner timeout",
-    "client zxid ahead",
-    "connection limit",
-    "session expired",
-    "not serving",
-    "client disconnected",
-    "client warning",
-    "error",
-]
-"""The operational problems that servers log, most severe first. ``"error"`` is any other ERROR line or exception."""
+# The operational problems that servers log, most severe first. A type checker cannot compute a `Literal`.
+if TYPE_CHECKING:
+    SymptomName = str
+else:
+    SymptomName = Literal[tuple(SYMPTOMS)]
 
 
 class Base(

@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.timeline import (
-    CLIENT_SYMPTOMS,
-    NOUN_BY_SYMPTOM,
     describe_bursts,
     describe_leader_change,
     format_interval_length,
@@ -17,6 +15,7 @@ from zabcheck.reports.text.timeline import (
     format_servers,
 )
 from zabcheck.traces.results.incident import format_log_time
+from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -158,7 +157,7 @@ class _TimelineRenderer:
             yield mark
             if mark and css_class == "warning":
                 yield self._render_label(
-                    burst.start, y + MARK_HEIGHT + 12, NOUN_BY_SYMPTOM[burst.symptom], css_class
+                    burst.start, y + MARK_HEIGHT + 12, SYMPTOMS[burst.symptom].noun, css_class
                 )
 
     def _render_legend(self) -> Iterator[str]:

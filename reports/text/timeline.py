@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
 from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.results.incident import format_log_time
-from zabcheck.traces.results.timeline import ROUTINE_SYMPTOMS
+from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, ROUTINE_SYMPTOMS, SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -29,43 +29,6 @@ MAX_LISTED_DURATIONS = 5
 MIN_DOWNTIME_SECONDS = 0.1
 # The limit of ``--verbose`` on intervals and on symptoms. The JSON report has all of them.
 MAX_VERBOSE_LINES = 30
-
-NOUN_BY_SYMPTOM: dict[SymptomName, str] = {
-    "disk full": "disk-full error",
-    "disk unwritable": "unwritable-disk error",
-    "out of memory": "out-of-memory error",
-    "zxid out of order": "out-of-order transaction",
-    "jvm pause": "JVM pause",
-    "slow fsync": "slow fsync",
-    "configuration error": "configuration error",
-    "tls failure": "TLS failure",
-    "sasl failure": "SASL failure",
-    "request too large": "oversized request",
-    "learner timeout": "follower timeout",
-    "client zxid ahead": "client rejection",
-    "connection limit": "refused connection",
-    "session expired": "expired session",
-    "not serving": "client connection without service",
-    "client disconnected": "client disconnection",
-    "client warning": "client warning",
-    "error": "other error",
-}
-# A symptom without an explanation is quoted instead.
-EXPLANATION_BY_SYMPTOM: dict[SymptomName, str] = {
-    "jvm pause": "garbage collection or the host stopped the process",
-    "slow fsync": "writes waited for the disk of the transaction log",
-    "request too large": "the length exceeds jute.maxbuffer, or the sender is not a ZooKeeper client",
-    "learner timeout": "a follower did not acknowledge a proposal within syncLimit",
-    "client zxid ahead": "the client has seen a newer zxid than the server has",
-    "connection limit": "maxClientCnxns or maxCnxns was reached",
-    "session expired": "no heartbeat arrived within the session timeout",
-    "not serving": "a client connected while the server had no leader",
-    "client disconnected": "a client closed its connection without closing its session",
-}
-# These affect single clients, or follow from a leader's failure, so a summary never names them as its precursor.
-CLIENT_SYMPTOMS = frozenset(
-    {"client zxid ahead", "connection limit", "session expired", "not serving", *ROUTINE_SYMPTOMS}
-)
 
 
 def list_timeline_fields(
@@ -121,7 +84,7 @@ def _summarize_intervals(timeline: IncidentTimeline) -> Iterator[tuple[str, str]
             precursor = find_precursor(interval)
             groups.setdefault(precursor.symptom if precursor else None, []).append(interval)
         clauses = [
-            f"{len(group)} {f'after {_add_article(NOUN_BY_SYMPTOM[symptom])}' if symptom else 'with no warning'} "
+            f"{len(group)} {f'after {_add_article(SYMPTOMS[symptom].noun)}' if symptom else 'with no warning'} "
             f"({_list_durations(group)})"
             for symptom, group in groups.items()
         ]
@@ -233,7 +196,7 @@ def _summarize_symptoms(timeline: IncidentTimeline, incident: Incident | None) -
 def _count_occurrences(group: Sequence[SymptomSummary] | Sequence[WarningBurst]) -> str:
     """Return the count, the longest duration and the servers of one symptom."""
     count, symptom = sum(item.count for item in group), group[0].symptom
-    text = format_count(count, "error" if symptom == "error" else NOUN_BY_SYMPTOM[symptom])
+    text = format_count(count, "error" if symptom == "error" else SYMPTOMS[symptom].noun)
     if longest := max(item.max_milliseconds or 0 for item in group):
         text += f" of {'up to ' * (count > 1)}{format_duration(longest / 1000)}"
     return f"{text} on {format_servers({item.server for item in group})}"
@@ -250,7 +213,7 @@ def _describe_symptom(group: Sequence[SymptomSummary], *, verbose: bool = False)
 
 def explain_symptom(total: SymptomSummary) -> str:
     """Return the meaning of a symptom, or else quote its cause."""
-    return EXPLANATION_BY_SYMPTOM.get(total.symptom) or total.text or "various causes"
+    return SYMPTOMS[total.symptom].explanation or total.text or "various causes"
 
 
 # Shared formatting

@@ -12,6 +12,7 @@ from zabcheck.traces.disruptions.absences import NOTICE_SECONDS
 from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
 from zabcheck.traces.history.server import State
 from zabcheck.traces.incidents.timeline import LOOKBACK_SECONDS
+from zabcheck.traces.symptoms import Impact, select_symptoms
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -22,11 +23,9 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.disruption import CauseKind, Hearing
     from zabcheck.traces.results.incident import ReportedError
 
-# The warnings that explain an absence without further evidence, and those that explain a missing response.
-FATAL_SYMPTOMS = ("disk full", "disk unwritable", "out of memory")
-STALL_SYMPTOMS = ("slow fsync", "jvm pause")
-# The warnings that do not name the peer that they concern.
-PEER_SYMPTOMS = ("learner timeout", "tls failure", "sasl failure")
+FATAL_SYMPTOMS = select_symptoms(Impact.FAILED_WRITE, Impact.FATAL)
+STALL_SYMPTOMS = select_symptoms(Impact.STALL)
+PEER_SYMPTOMS = select_symptoms(Impact.PEER)
 
 
 class Weight(IntEnum):

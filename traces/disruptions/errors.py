@@ -17,6 +17,7 @@ from zabcheck.traces.incidents.timeline import LOOKBACK_SECONDS
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.disruption import CauseKind
 from zabcheck.traces.results.incident import Activity
+from zabcheck.traces.symptoms import CLIENT_SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -45,7 +46,10 @@ def list_error_clues(case: AbsenceEvidence) -> Iterator[Clue]:
         kind, advice = (remedy.kind, remedy.advice) if remedy else (CauseKind.OTHER, AdviceKind.INSPECT_ERROR)
         clue = Clue(kind, advice, (case.sid,), error.start, (error,))
         is_survivable = error.about in ("warn", "channel", "learner") and error.symptom not in FATAL_SYMPTOMS
-        if advice in (AdviceKind.CHECK_CLIENT, AdviceKind.CHECK_APPLICATION):
+        concerns_client = error.symptom in CLIENT_SYMPTOMS and kind is not CauseKind.CLIENT_REJECTED
+        if error.symptom == "not serving":
+            yield clue._replace(weight=Weight.CONSEQUENCE)
+        elif concerns_client or advice in (AdviceKind.CHECK_CLIENT, AdviceKind.CHECK_APPLICATION):
             yield clue._replace(weight=Weight.ROUTINE)
         elif error.about == "reach":
             yield _explain_failed_connection(error, clue, case)
@@ -178,9 +182,7 @@ def _explain_lost_connection(error: ReportedError, clue: Clue, case: AbsenceEvid
                 return clue._replace(
                     kind=CauseKind.CONNECTIONS_CLOSED, advice=AdviceKind.CHECK_PROXY, servers=ends
                 )
-    if error.symptom == "not serving":
-        advice = AdviceKind.CHECK_QUORUM
-    elif error.about == "warn" or not error.is_lost_connection:
+    if error.about == "warn" or not error.is_lost_connection:
         advice = AdviceKind.INSPECT_ERROR
     elif error.about == "join" and (error.as_leader or CONNECT_FAILURE_PATTERN.search(error.server_message)):
         advice = AdviceKind.CHECK_QUORUM_PORT

@@ -13,6 +13,7 @@ from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.disruption import CauseKind
 from zabcheck.traces.results.incident import ErrorCause
 from zabcheck.traces.results.recovery import StartFailure
+from zabcheck.traces.symptoms import SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,8 +55,17 @@ RECORD_LENGTH_PATTERN = "Unreasonable length = ([0-9]{1,8})(?![0-9])"
 FILE_ERROR_PATTERN = r"^\w+ \S*[/\\][^\s:]+ \(|AccessDenied|NoSuchFile"
 HANDSHAKE_KINDS = (CauseKind.TLS_FAILURE, CauseKind.SASL_FAILURE)
 
+
+def _define_remedy(name: SymptomName, pattern: str | None = None) -> Remedy:
+    """Return the remedy in a symptom's row. It also applies to any other error that matches the pattern."""
+    symptom = SYMPTOMS[name]
+    return Remedy(pattern, AdviceKind[symptom.advice or ""], ("warn", name), CauseKind[symptom.cause])
+
+
 # The first match applies.
 REMEDIES = (
+    # These do not depend on the text, which may contain a user's path.
+    *(_define_remedy(name) for name, symptom in SYMPTOMS.items() if symptom.advice and symptom.is_uniform),
     Remedy("less than accepted epoch|Epoch of leader is lower", AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH,
         kind=CauseKind.EPOCH_AHEAD),
     Remedy(None, AdviceKind.FIND_STOP_REASON, ("stop", ErrorCause.SILENT_EXIT)),
@@ -66,11 +76,9 @@ REMEDIES = (
         AdviceKind.FIX_LISTEN_ADDRESS, ("listen", ErrorCause.UNSPECIFIED), CauseKind.BIND_ERROR),
     Remedy("not in the peer list", AdviceKind.ADD_TO_PEER_LIST, kind=CauseKind.CONFIGURATION_ERROR),
     Remedy("Invalid server id", AdviceKind.COMPARE_SERVER_LISTS, kind=CauseKind.CONFIGURATION_ERROR),
-    Remedy("[Nn]o space le|Disk quota exceeded", AdviceKind.FREE_DISK_SPACE, ("warn", "disk full"),
-        CauseKind.DISK_FULL),
+    _define_remedy("disk full", "[Nn]o space le|Disk quota exceeded"),
     Remedy("Too many open files|File too large|unable to create (?:new )?native thread", AdviceKind.CHECK_LIMITS),
-    Remedy("OutOfMemory|heap space|buffer memory|GC overhead limit", AdviceKind.ADD_MEMORY, ("warn", "out of memory"),
-        CauseKind.OUT_OF_MEMORY),
+    _define_remedy("out of memory", "OutOfMemory|heap space|buffer memory|GC overhead limit"),
     Remedy(DAMAGED_DATA_PATTERN, AdviceKind.BACK_UP_BEFORE_REPAIR, kind=CauseKind.DAMAGED_DATA),
     Remedy(f"^(?:start|join|leave|learner) {RECORD_LENGTH_PATTERN}", AdviceKind.RAISE_MAX_BUFFER,
         kind=CauseKind.CONFIGURATION_ERROR),
@@ -85,22 +93,19 @@ REMEDIES = (
         AdviceKind.CHECK_CLIENT_TLS, kind=CauseKind.CLIENT_REJECTED),
     Remedy("^warn (?:Client .*SASL|Client authentication scheme|Closing client connection)", AdviceKind.CHECK_SASL,
         kind=CauseKind.CLIENT_REJECTED),
-    Remedy("Failed to create (?:Trust|Key)Manager|SSL(?:Handshake)?Exception|SSL message|SSL/TLS record|fatal alert"
-        "|certification path|PKIX|[Kk]eystore|terminated the handshake|SSL peer shut down|TLS handshake failed"
-        "|Blocked insecure connection|subject alternative|^(?:reach|join) Not(?:After|Before)", AdviceKind.CHECK_TLS,
-        ("warn", "tls failure"), CauseKind.TLS_FAILURE),
-    Remedy("Authentication failed against|DIGEST-MD5|GSS initiate failed", AdviceKind.CHECK_SASL,
-        ("warn", "sasl failure"), CauseKind.SASL_FAILURE),
+    _define_remedy("tls failure", "Failed to create (?:Trust|Key)Manager|SSL(?:Handshake)?Exception|SSL message"
+        "|SSL/TLS record|fatal alert|certification path|PKIX|[Kk]eystore|terminated the handshake|SSL peer shut down"
+        "|TLS handshake failed|Blocked insecure connection|subject alternative|^(?:reach|join) Not(?:After|Before)"),
+    _define_remedy("sasl failure", "Authentication failed against|DIGEST-MD5|GSS initiate failed"),
     Remedy("(?:Address|Port) (?:already )?in use|start(?:ing)? AdminServer|Failed to bind to",
         AdviceKind.FREE_PORTS, kind=CauseKind.BIND_ERROR),
     Remedy("^stop As I'm leaving the listener thread|failed to initialize any of the following sockets",
         AdviceKind.FIX_LISTEN_ADDRESS, kind=CauseKind.BIND_ERROR),
-    Remedy("^start (?:Error processing |.*file is missing|[^ ]+ is not set|serverid |Unrecognised |Address unresolved"
-        "|.*does not have the form|Missing election port"
-        "|For input string|.* must (?:not )?be |.* invalid configuration|Invalid (?:config|arguments),)",
-        AdviceKind.FIX_CONFIGURATION, ("warn", "configuration error"), CauseKind.CONFIGURATION_ERROR),
-    Remedy(r"Read-only file system|Permission denied|Input/output error|(?:create|write to) (?:data|snap) directory"
-        f"|Unable to access datadir|{FILE_ERROR_PATTERN}", AdviceKind.CHECK_FILE_ACCESS, ("warn", "disk unwritable")),
+    _define_remedy("configuration error", "^start (?:Error processing |.*file is missing|[^ ]+ is not set|serverid "
+        "|Unrecognised |Address unresolved|.*does not have the form|Missing election port"
+        "|For input string|.* must (?:not )?be |.* invalid configuration|Invalid (?:config|arguments),)"),
+    _define_remedy("disk unwritable", "Read-only file system|Permission denied|Input/output error"
+        f"|(?:create|write to) (?:data|snap) directory|Unable to access datadir|{FILE_ERROR_PATTERN}"),
     Remedy(None, AdviceKind.FIX_NAME_RESOLUTION, ("join", ErrorCause.UNKNOWN_HOST), CauseKind.UNRESOLVED_HOST),
     Remedy("^(?:reach|join) (?:Unresolved|.*service not known|.*failure in name resolution"
         "|Name does not resolve)", AdviceKind.FIX_NAME_RESOLUTION, ("reach", ErrorCause.UNKNOWN_HOST),
@@ -128,14 +133,9 @@ REMEDIES = (
     Remedy("^warn .*(?:Kerberos authentication rules|No rules applied to)", AdviceKind.CHECK_SERVER_LOGIN),
     Remedy("^warn (?:No authentication provider|Authentication failed for scheme|Missing AuthenticationProvider)",
         AdviceKind.CHECK_CLIENT_AUTH, kind=CauseKind.CLIENT_REJECTED),
-    Remedy("Too busy to snap", AdviceKind.CHECK_DISK_LATENCY, ("warn", "slow fsync"), CauseKind.UNRESPONSIVE_SERVER),
-    Remedy(None, AdviceKind.CHECK_PAUSES, ("warn", "jvm pause"), CauseKind.UNRESPONSIVE_SERVER),
-    Remedy(None, AdviceKind.CHECK_CONNECTION_COUNT, ("warn", "connection limit"), CauseKind.CLIENT_REJECTED),
-    Remedy(None, AdviceKind.CHECK_REQUEST_SIZE, ("warn", "request too large"), CauseKind.CLIENT_REJECTED),
-    Remedy(None, AdviceKind.CHECK_CLIENT_ZXID, ("warn", "client zxid ahead"), CauseKind.CLIENT_REJECTED),
-    Remedy("^warn Expiring session", AdviceKind.CHECK_CLIENT, ("warn", "client disconnected")),
+    _define_remedy("slow fsync", "Too busy to snap"),
     Remedy("^warn (?:Error|Failed|Unable) (?:writing|to write|closing file)", AdviceKind.CHECK_FILE_ACCESS),
-    Remedy(None, AdviceKind.CHECK_APPLICATION, ("warn", "client warning")),
+    *(_define_remedy(name) for name, symptom in SYMPTOMS.items() if symptom.advice and not symptom.is_uniform),
     Remedy(r"(?:Exception|Error) at \w|NullPointer|but next pending txn|Got cxid |ACL not available|to fetch acls",
         AdviceKind.SEARCH_KNOWN_BUGS),
 )  # fmt: skip

@@ -32,13 +32,14 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.location import is_from_text_log
+from zabcheck.traces.symptoms import Impact, select_symptoms
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
 
 # ZooKeeper warns about a sync that takes longer.
 SYNC_SECONDS = 1.0
-DISK_SYMPTOMS = ("disk full", "disk unwritable")
+DISK_SYMPTOMS = select_symptoms(Impact.FAILED_WRITE)
 ZXID_EVENTS = (Loaded, ElectionBegan, FirstProposal, LogFileOpened, SnapshotTaken, SyncReceived)
 
 

@@ -26,6 +26,7 @@ from zabcheck.traces.results.incident import (
     ReportedError,
     format_log_time,
 )
+from zabcheck.traces.symptoms import SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -37,11 +38,6 @@ if TYPE_CHECKING:
 # The errors that keep a server from serving. A serving server may log the others too.
 BLOCKING_ACTIVITIES = ("start", "stop", "join", "reach", "listen", "id", "write")
 MAX_DISTINCT_ERRORS = 100  # per server
-# Warnings are the same error if they have one of these symptoms, or begin with the same words.
-UNIFORM_SYMPTOMS = (
-    *("jvm pause", "slow fsync", "client zxid ahead", "connection limit", "not serving"),
-    *("session expired", "client disconnected"),
-)
 INVALID_SNAPSHOT = "Invalid snapshot"
 # The reasons for which a role that was established ends.
 LOST_SERVICE_PATTERN = re.compile(
@@ -126,7 +122,7 @@ def identify_error(history: ServerHistory, event: Base) -> ErrorKey | None:
             key = ErrorKey("warn", INVALID_SNAPSHOT)
         case Warned():
             text = VARIABLE_PART_PATTERN.sub("", event.text or "")[:SIGNIFICANT_CHARS]
-            key = ErrorKey("warn", "" if event.symptom in UNIFORM_SYMPTOMS else text, symptom=event.symptom)
+            key = ErrorKey("warn", "" if SYMPTOMS[event.symptom].is_uniform else text, symptom=event.symptom)
     return key
 
 

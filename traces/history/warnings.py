@@ -5,16 +5,17 @@ from __future__ import annotations
 import re
 from collections import defaultdict, deque
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, get_args
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Alarm, SymptomName, Warned
 from zabcheck.traces.results.timeline import SymptomSummary, WarningBurst
+from zabcheck.traces.symptoms import SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
-SEVERITY_RANK = {symptom: rank for rank, symptom in enumerate(get_args(SymptomName))}
+SEVERITY_RANK = {symptom: rank for rank, symptom in enumerate(SYMPTOMS)}
 # A burst ends at a longer pause between two lines, or after `MAX_BURST_SECONDS`.
 BURST_GAP_SECONDS = 5.0
 MAX_BURST_SECONDS = 30.0

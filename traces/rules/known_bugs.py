@@ -18,6 +18,7 @@ from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges, resolve_release
 from zabcheck.traces.event import Loaded, Started, SyncReceived, Warned
 from zabcheck.traces.results.details.anomalies import AckBeforeNewleader
+from zabcheck.traces.symptoms import SYMPTOMS, Impact
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -80,7 +81,7 @@ class KnownBugs:
         self._starts[event.server].append(event)
 
     def _on_warned(self, event: Warned) -> None:
-        if event.symptom in ("disk full", "disk unwritable"):
+        if SYMPTOMS[event.symptom].impact is Impact.FAILED_WRITE:
             self._has_failed_write.add(event.server)
 
     def _on_sync_received(self, event: SyncReceived) -> None:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.traces.symptom_examples import EXAMPLES, list_forms
 from zabcheck.traces.event import (
     Activated,
     Alarm,
@@ -42,33 +43,6 @@ REQUEST = "sessionid:0x3000012aab60000 type:delete cxid:0x3 zxid:0x10000000a txn
 MISMATCH = {"what": "digest mismatch", "zxid": Hex(0x1000000BA)}
 GAP = {"symptom": "zxid out of order", "zxid": Hex(0x100000009), "last": Hex(0x100000003)}
 TOO_MANY = "Error accepting new connection: Too many connections from /10.0.0.9 - max is 60"
-
-# Class, message and symptom.
-SYMPTOM_LINES = [
-    ("PrepRequestProcessor", "Reconfig operation requested but reconfig feature is disabled.", "configuration error"),
-    ("PrepRequestProcessor", "Got user-level KeeperException when processing sessionid:0x1", "client warning"),
-    ("ZooKeeperServer", "Connection request from old client /10.0.0.9:4000; will be dropped", "client warning"),
-    ("ZooKeeperServer", "No authentication provider for scheme: sasl has ip digest ", "client warning"),
-    ("ZooKeeperServer", "Authentication failed for scheme: x509", "client warning"),
-    ("DataTree", "Quota exceeded: /a count=3 limit=2", "client warning"),
-    ("ZooKeeperServer", "Expiring session 0x1000043769d0001, timeout of 10000ms exceeded", "session expired"),
-    ("LearnerHandler", "Closing connection to peer due to transaction timeout.", "learner timeout"),
-    ("NIOServerCnxnFactory", "Too many connections from /10.0.0.9 - max is 60", "connection limit"),
-    ("NIOServerCnxnFactory", TOO_MANY, "connection limit"),
-    ("RateLogger", f"Message:{TOO_MANY} Value:null", "connection limit"),
-    ("RateLogger", f"Message: {TOO_MANY}", "connection limit"),
-    ("NettyServerCnxnFactory", "Unsuccessful handshake with session 0x0", "tls failure"),
-    ("ZKTrustManager", "Failed to verify hostname: zk-1.zk", "tls failure"),
-    ("X509AuthenticationProvider", "Failed to trust certificate for session 0x0", "tls failure"),
-    ("X509Util", "Error creating SSL context and options", "tls failure"),
-    ("SaslQuorumAuthServer", "Failed to authenticate using SASL", "sasl failure"),
-    ("ZooKeeperServer", "Client failed to SASL authenticate: javax.security.sasl.SaslException", "sasl failure"),
-    ("ZooKeeperServer", "Client /10.0.0.9:4000 failed to SASL authenticate: {}", "sasl failure"),
-    ("ZooKeeperServer", "Closing client connection due to server requires client SASL authenticaiton", "sasl failure"),
-    ("AuthenticationHelper", "Client authentication scheme(s) [ip] does not match with any", "sasl failure"),
-    ("QuorumPeerConfig", "Invalid configuration, only one server specified (ignoring)", "configuration error"),
-    ("QuorumCnxManager", "Invalid server id: 7", "configuration error"),
-]  # fmt: skip
 
 LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("QuorumCnxManager$RecvWorker", "Connection broken for id 1, my id = 3", MessageKind.DISCONNECTED, {"peer": 1}),
@@ -292,7 +266,6 @@ LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("JvmPauseMonitor$JVMMonitor", ("Detected pause in JVM or host machine (eg GC): pause of approximately 11975 ms, "
      "total pause: info level: 0, warn level: 1"), Warned, {"symptom": "jvm pause", "milliseconds": 11975}),
     ("RateLogger", f"[12 times] Message: {TOO_MANY}", Warned, {"symptom": "connection limit", "count": 12}),
-    *((logger, text, Warned, {"symptom": symptom}) for logger, text, symptom in SYMPTOM_LINES),
     ("QuorumCnxManager", "Cannot open channel", MessageKind.CONNECT_FAILED, {}),
     ("NIOServerCnxn", "Close of session 0x1000043769d0001", MessageKind.EXCEPTION, {}),
     ("NIOServerCnxn", "Unexpected exception", MessageKind.EXCEPTION, {}),
@@ -320,8 +293,12 @@ def test_extracts_kind_and_fields(
 
 
 def test_every_pattern_has_a_sample_line() -> None:
-    seen = {id(match[0]) for line in LINES if (match := match_message(line[0].partition("$")[0], line[1]))}
-    assert [pattern for pattern in MESSAGE_PATTERNS if id(pattern) not in seen] == []
+    lines = [(logger.partition("$")[0], text) for logger, text, *_ in LINES]
+    lines += [(logger, form) for _, logger, text in EXAMPLES for form in list_forms(logger, text)]
+    seen = {id(match[0]) for line in lines if (match := match_message(*line))}
+    assert [pattern for pattern in MESSAGE_PATTERNS if id(pattern) not in seen] == [], (
+        "add a line to LINES or, for the message of a symptom, to tests/traces/symptom_examples.py"
+    )
 
 
 def test_every_pattern_has_a_handler_or_valid_event_fields() -> None:
