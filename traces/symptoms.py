@@ -147,6 +147,11 @@ SYMPTOMS = {
             Message("NIOServerCnxn NIOServerCnxnFactory NettyServerCnxnFactory ServerCnxnFactory",
                 "Too many connections "),
             Message("RateLogger NIOServerCnxnFactory", "Error accepting new connection: ", "Too many connections"))),
+    # Up to 3.6, DataTree logs it, and all limits are soft. Later releases log it only with enforceQuota.
+    "quota exceeded": Symptom("quota warning", Impact.CLIENT,
+        explanation="a write would leave a subtree above its quota; only a hard limit rejects it",
+        advice="CHECK_QUOTA", is_uniform=True, is_frequent=True,
+        messages=(Message("DataTree RateLogger ZooKeeperServer", "Quota exceeded: "),)),
     "session expired": Symptom("expired session", Impact.CLIENT,
         explanation="no heartbeat arrived within the session timeout",
         advice="CHECK_CLIENT", is_uniform=True, is_frequent=True,
@@ -165,8 +170,7 @@ SYMPTOMS = {
             Message("PrepRequestProcessor", "Got user-level KeeperException when processing "),
             Message("ZooKeeperServer", "Connection request from old client "),
             Message("ZooKeeperServer", "No authentication provider for scheme: "),
-            Message("ZooKeeperServer", "Authentication failed for scheme: "),
-            Message("DataTree", "Quota exceeded: "))),
+            Message("ZooKeeperServer", "Authentication failed for scheme: "))),
     # Any other ERROR line or exception. ZooKeeper logs the listed ones as warnings, and goes on failing.
     "error": Symptom("other error", Impact.SERVER,
         explanation=None, advice=None,

@@ -3,6 +3,7 @@
 import re
 
 # The symptom, the top-level Java class, and the message as it is logged. An exception follows after a newline.
+# A rate-limited message needs an example with the class RateLogger, from which `list_forms` derives its other forms.
 EXAMPLES = [
     ("disk full", "ZooKeeperServer", "Unexpected exception\njava.io.IOException: No space left on device"),
     ("disk unwritable", "ZooKeeperServer",
@@ -34,6 +35,11 @@ EXAMPLES = [
      "Error accepting new connection: Too many connections from /10.0.0.9 - max is 60"),
     ("connection limit", "RateLogger",
      "Message:Error accepting new connection: Too many connections from /10.0.0.9 - max is 60 Value:null"),
+    # The path is also a word of a TLS error, which must not affect the advice.
+    ("quota exceeded", "RateLogger",
+     "Message:Quota exceeded: /keystore [current count=3, hardCountLimit=2] Value:null"),
+    ("quota exceeded", "ZooKeeperServer", "Message:Quota exceeded: /a [current bytes=8, softByteLimit=5] Value:null"),
+    ("quota exceeded", "DataTree", "Quota exceeded: /a count=3 limit=2"),
     ("session expired", "ZooKeeperServer", "Expiring session 0x1000043769d0001, timeout of 10000ms exceeded"),
     ("not serving", "NIOServerCnxn", "Close of session 0x0\njava.io.IOException: ZooKeeperServer not running"),
     ("client disconnected", "NIOServerCnxn",
@@ -42,7 +48,6 @@ EXAMPLES = [
     ("client warning", "ZooKeeperServer", "Connection request from old client /10.0.0.9:4000; will be dropped"),
     ("client warning", "ZooKeeperServer", "No authentication provider for scheme: sasl has ip digest "),
     ("client warning", "ZooKeeperServer", "Authentication failed for scheme: x509"),
-    ("client warning", "DataTree", "Quota exceeded: /a count=3 limit=2"),
     ("error", "DatadirCleanupManager", "Error occurred while purging.\njava.lang.IllegalArgumentException: count"),
 ]  # fmt: skip
 

@@ -230,7 +230,9 @@ REJECTIONS = generate_lines(40, "WARN", "ZooKeeperServer", "Authentication faile
 DISCONNECTIONS = [disconnections(1, start=time) for time in range(40)]
 UNCAUGHT = 'Exception in thread "main" java.lang.Error\n'
 ODD_LOGS = {
-    "two kinds of client warning": alternate(QUOTAS, REJECTIONS),
+    "two kinds of client warning": alternate(
+        generate_lines(40, "WARN", "ZooKeeperServer", "Connection request from old client /10.0.0.9:{}"), REJECTIONS
+    ),
     "rate-limited counts": "".join(
         generate_lines(40, "WARN", "RateLogger", "[{} times] Error accepting new connection: Too many connections")
     ),
