@@ -162,17 +162,11 @@ def test_fixed_release_is_safe_under_other_faults(bounds: dict[str, Any]) -> Non
     assert check_release("fixed", SAFETY, **bounds).verdict == "holds"
 
 
-def test_release_switches_match_the_recorded_table() -> None:
+def test_release_switches_match_the_recorded_table(generated) -> None:
     """``releases.txt`` follows the tags of ZooKeeper's repository, and omits a release that equals an earlier one."""
-    expected = [line.split(maxsplit=1) for line in TABLE.read_text(encoding="ascii").splitlines()]
     distinct = [release for release in describe_releases() if release["same_as"] is None]
-    assert [
-        [
-            release["name"],
-            *([" ".join(f"{k}={v}" for k, v in release["differs"].items())] if release["differs"] else []),
-        ]
-        for release in distinct
-    ] == expected
+    rows = ([release["name"], *(f"{k}={v}" for k, v in release["differs"].items())] for release in distinct)
+    generated(TABLE, "".join(" ".join(row) + "\n" for row in rows))
 
 
 def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
