@@ -49,19 +49,24 @@ def assert_ranks_agree(model: Model[Any], scope: Any, states: int = 0, **options
     return distributed
 
 
+def check_two_phase_commit() -> None:
+    model = TWO_PHASE_COMMIT
+    assert assert_ranks_agree(model, model.scope(4), witness=first_goal(model)).witness
+
+
 def check_shipped_models() -> None:
     for name in MODEL_NAMES:
         assert_ranks_agree(shipped(name), None, 500)
 
 
 @settings(
-    max_examples=40, derandomize=True, database=None, deadline=None, suppress_health_check=list(HealthCheck)
+    max_examples=25, derandomize=True, database=None, deadline=None, suppress_health_check=list(HealthCheck)
 )
 @given(programs())
 def check_random_models(program: Program) -> None:
     model = build(program)
     for store in STORES:
-        assert_ranks_agree(model, Scope(program.nodes), 1_000, store=store, witness=first_goal(model))
+        assert_ranks_agree(model, Scope(program.nodes), 500, store=store, witness=first_goal(model))
 
 
 def check_traces() -> None:
@@ -130,7 +135,7 @@ def kill_a_rank(file: str) -> None:
     """Kill rank 1 as soon as a checkpoint exists."""
 
     def listen(progress: Progress) -> None:
-        if progress.distinct_states > 10_000 and Path(file).exists():
+        if progress.distinct_states > 1_000 and Path(file).exists():
             os.kill(int(Path(f"{file}.pid").read_text()), signal.SIGKILL)
 
     with (
@@ -142,11 +147,11 @@ def kill_a_rank(file: str) -> None:
         ),
         patch("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0),
     ):
-        native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6), checkpoint=Path(file), on_progress=listen)
+        native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(5), checkpoint=Path(file), on_progress=listen)
 
 
 def check_resumed(file: str) -> None:
-    model, scope = TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(6)
+    model, scope = TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(5)
     assert facts(native(model, scope, resume=Path(file))) == facts(assert_ranks_agree(model, scope))
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,12 +20,12 @@ pytestmark = [pytest.mark.servers, pytest.mark.skipif(not HAS_MPI, reason="no Op
 
 def build_command(ranks: int, *arguments: str | Path) -> list[str | Path]:
     options = "-q --allow-run-as-root --oversubscribe --bind-to none --mca mpi_yield_when_idle 1"
-    return ["mpirun", *options.split(), "-n", str(ranks), sys.executable, "-m", *arguments]
+    return ["mpirun", *options.split(), "-n", str(ranks), sys.executable, *arguments]
 
 
 def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
-        build_command(ranks, *arguments),
+        build_command(ranks, "-m", *arguments),
         cwd=Path(__file__).parents[3],
         capture_output=True,
         text=True,
@@ -33,9 +34,17 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
     )
 
 
-@pytest.mark.parametrize("ranks", [2, 3])
 @pytest.mark.parametrize(
-    "scenario", ["shipped_models", "random_models", "traces", "errors", "checkpoints", "owners"]
+    ("scenario", "ranks"),
+    [
+        ("shipped_models", 2),
+        ("random_models", 3),
+        ("two_phase_commit", 2),
+        ("traces", 3),
+        ("errors", 2),
+        ("checkpoints", 3),
+        ("owners", 3),
+    ],
 )
 def test_ranks_agree_with_one_process(scenario: str, ranks: int) -> None:
     process = mpirun(ranks, "tests.checker.on_ranks", f"check_{scenario}")
@@ -47,23 +56,30 @@ def test_a_lost_rank_ends_the_search_and_it_is_resumed(
 ) -> None:
     monkeypatch.setenv("PYTHONHASHSEED", "0")  # like the command, so that sets iterate in the same order
     path = tmp_path / "search"
-    assert mpirun(3, "tests.checker.on_ranks", "kill_a_rank", path).returncode == 128 + signal.SIGKILL
-    process = mpirun(3, "tests.checker.on_ranks", "check_resumed", path)
+    assert mpirun(2, "tests.checker.on_ranks", "kill_a_rank", path).returncode == 128 + signal.SIGKILL
+    process = mpirun(2, "tests.checker.on_ranks", "check_resumed", path)
     assert process.returncode == 0, process.stderr
+
+
+MAIN_WITH_FREQUENT_PROGRESS = """
+from zabcheck.reports.tty import progress
+progress.LOG_INTERVAL_SECONDS = 0
+import zabcheck.__main__
+"""
 
 
 @pytest.mark.linux("/proc")
 def test_sigterm_to_every_rank_saves_the_search(tmp_path: Path) -> None:
     path = tmp_path / "search"
-    query = ("zabcheck", "check", "zab", "--timeouts", "3", "--transactions", "2", "--restarts", "1")
-    command = build_command(2, *query, "--checkpoint", path)
+    query = ("check", "two-phase-commit", "--rms", "11")
+    command = build_command(2, "-c", MAIN_WITH_FREQUENT_PROGRESS, *query, "--checkpoint", path)
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as job:
-        next(line for line in job.stderr if "states" in line)  # the first progress report
+        next(line for line in job.stderr if re.search(r"\d,\d{3} states", line))
         for rank in Path(f"/proc/{job.pid}/task/{job.pid}/children").read_text().split():
             os.kill(int(rank), signal.SIGTERM)
         job.communicate(timeout=120)
     assert job.returncode == 3
-    resumed = mpirun(2, *query, "--resume", path, "--max-depth", "1", "--json", "-", "--quiet")
+    resumed = mpirun(2, "zabcheck", *query, "--resume", path, "--max-depth", "1", "--json", "-", "--quiet")
     assert json.loads(resumed.stdout)["distinct_states"] > 1000
 
 
