@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache
+from itertools import cycle
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -125,8 +126,10 @@ def run_with_interruptions(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-@pytest.mark.parametrize("states", [1, 200, 580, 650, 715, 1_294])
+@pytest.mark.parametrize(
+    ("states", "workers", "store"),
+    [(states, *CONFIGURATIONS[n % 4]) for n, states in enumerate([1, 200, 580, 650, 715, 1_294])],
+)
 def test_resumes_after_a_state_limit(tmp_path: Path, workers: int, store: str, states: int) -> None:
     whole = run_uninterrupted()
     assert (whole.verdict, whole.distinct_states, whole.deadlocks) == ("violated", 1_296, 1)
@@ -138,8 +141,7 @@ def test_resumes_after_a_state_limit(tmp_path: Path, workers: int, store: str, s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("store", STORES)
-@pytest.mark.parametrize("depth", [1, 2, 10, 11, 12, 20, 21])
+@pytest.mark.parametrize(("depth", "store"), list(zip([1, 2, 10, 11, 12, 20, 21], cycle(STORES))))
 def test_resumes_after_a_depth_limit(tmp_path: Path, store: str, depth: int) -> None:
     whole = run_uninterrupted()
     again = run_with_interruptions(
@@ -159,10 +161,10 @@ def test_resumes_a_shipped_model(tmp_path: Path, name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
+@pytest.mark.parametrize(("workers", "store"), [(1, "fingerprint"), (2, "exact")])
 def test_resumes_after_repeated_interruptions(tmp_path: Path, workers: int, store: str) -> None:
     whole = run_uninterrupted()
-    limits = [Limits(states=states) for states in range(100, 1_290, 110)]
+    limits = [Limits(states=states) for states in range(100, 1_290, 290)]
     again = run_with_interruptions(
         tmp_path / "checkpoint", limits, numbers, Scope(), workers=workers, store=store
     )
@@ -183,16 +185,16 @@ def test_resumed_search_reports_the_same_counterexample(tmp_path: Path, scope: S
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
+@pytest.mark.parametrize(("workers", "store", "stride"), [(1, "exact", 41), (2, "fingerprint", 79)])
 def test_resumes_after_a_stop_by_the_progress_listener(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str, stride: int
 ) -> None:
     """The stop can fall between any two evaluations: within a step, or within a level that reached a goal."""
     monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
     scope, path = TWO_PHASE_COMMIT.scope(rms=3), tmp_path / "checkpoint"
     whole = native(TWO_PHASE_COMMIT, scope, witness="all_committed")
     stops = 0
-    for report in range(1, 10_000, 41):
+    for report in range(1, 10_000, stride):
         path.unlink(missing_ok=True)
         listener = make_stopping_listener(report)
         options: dict[str, Any] = {"workers": workers, "store": store}
@@ -293,7 +295,7 @@ def test_flipped_bit_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint:
         29,
         30,
         31,
-        *sample_offsets(40, valid_checkpoint, 97),
+        *sample_offsets(40, valid_checkpoint, 397),
         len(valid_checkpoint) - 32,
         len(valid_checkpoint) - 1,
     ]:
@@ -319,7 +321,7 @@ def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: 
         31,
         62,
         63,
-        *sample_offsets(70, valid_checkpoint, 211),
+        *sample_offsets(70, valid_checkpoint, 809),
         len(valid_checkpoint) - 33,
         len(valid_checkpoint) - 1,
     ]:

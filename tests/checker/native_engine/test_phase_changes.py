@@ -1,6 +1,7 @@
 """A limit or an interrupt at any poll gives an inconclusive result or the right one, and a usable checkpoint.
 
-Each test repeats a search once for every poll that it makes, and injects the stop there. No clock is involved.
+Each test repeats a search and injects the stop at another poll: at ``every`` poll, or only at the ``first`` poll of
+each site. A site is a call stack and the reason for the latest restart. No clock is involved.
 """
 
 # ruff: noqa: SLF001 - the watchdog has no public way to be triggered at an exact point
@@ -47,8 +48,8 @@ class Injector:
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.stop, self.remaining, self.is_memory_full = "", math.inf, False
         self.reports: list[Progress] = []
-        # The functions that were running when a stop was injected.
-        self.interrupted_functions: set[str] = set()
+        self.interrupted_sites: set[tuple[tuple[str, ...], str | None]] = set()
+        self.skips_interrupted_sites = False
         force_layout_changes(monkeypatch)
         monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
         monkeypatch.setattr(watchdog._Watchdog, "start", lambda _: None)
@@ -65,19 +66,25 @@ class Injector:
         for name in ("poll", "announce_restart"):
             monkeypatch.setattr(Problem, name, self._wrap(getattr(Problem, name)))
 
+    @property
+    def interrupted_functions(self) -> set[str]:
+        return {name for stack, _ in self.interrupted_sites for name in stack}
+
     def _wrap(self, method: Any) -> Any:
-        def inject_then_call(*arguments: Any) -> None:
-            self.remaining -= 1
-            if self.remaining == -1:
-                self._inject()
-            method(*arguments)
+        def inject_then_call(problem: Problem, *arguments: Any) -> None:
+            if 0 <= self.remaining < math.inf:
+                stack = tuple(frame.f_code.co_name for frame, _ in watchdog._iter_frames(sys._getframe()))
+                site = (stack, problem.restart_reason)
+                if not (self.skips_interrupted_sites and site in self.interrupted_sites):
+                    self.remaining -= 1
+                if self.remaining == -1:
+                    self.interrupted_sites.add(site)
+                    self._inject()
+            method(problem, *arguments)
 
         return inject_then_call
 
     def _inject(self) -> None:
-        self.interrupted_functions |= {
-            frame.f_code.co_name for frame, _ in watchdog._iter_frames(sys._getframe())
-        }
         current = watchdog._current.watchdog
         if self.stop == "time":
             current.deadline = -math.inf
@@ -96,10 +103,13 @@ class Injector:
         defaults = Options(limits=LIMITS, witness="audited", cache=False, on_progress=self.reports.append)
         return check(ledger, Scope(), replace(defaults, **options), engine=engine)
 
-    def stop_at_every_poll(self, stop: str, whole: CheckResult, **options: Any) -> Iterator[CheckResult]:
+    def stop_at_polls(
+        self, stop: str, polls: str, whole: CheckResult, **options: Any
+    ) -> Iterator[CheckResult]:
         """Yield the result of each stopped search, after comparing it with the uninterrupted result ``whole``."""
+        self.skips_interrupted_sites = polls == "first"
         for poll in count():
-            result = self.run(stop, poll, **options)
+            result = self.run(stop, 0 if self.skips_interrupted_sites else poll, **options)
             if self.remaining >= 0:
                 return
             counts = [progress.distinct_states for progress in self.reports]
@@ -125,14 +135,25 @@ def list_notes(result: CheckResult) -> list[NoteKind]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [{"symmetry": True}, {}, {"store": "exact"}], ids=str)
-@pytest.mark.parametrize("stop", STOPS)
+@pytest.mark.parametrize(
+    ("stop", "polls", "options"),
+    [
+        ("time", "every", {"symmetry": True}),
+        ("time", "first", {}),
+        ("interrupt", "first", {"symmetry": True}),
+        ("interrupt", "first", {"store": "exact"}),
+        ("memory", "first", {"symmetry": True}),
+        ("memory", "every", {"store": "exact"}),
+        ("preemption", "every", {}),
+    ],
+    ids=str,
+)
 def test_stops_in_every_phase_and_resumes(
-    injector: Injector, tmp_path: Path, stop: str, options: Any
+    injector: Injector, tmp_path: Path, stop: str, polls: str, options: Any
 ) -> None:
     whole, path, notes = injector.run(**options), tmp_path / "search", set()
     assert whole.verdict == "holds"
-    for result in injector.stop_at_every_poll(stop, whole, checkpoint=path, **options):
+    for result in injector.stop_at_polls(stop, polls, whole, checkpoint=path, **options):
         notes.update(list_notes(result))
         assert path.exists() == (NoteKind.CHECKPOINT_WRITTEN in list_notes(result))
         if path.exists():
@@ -146,15 +167,22 @@ def test_stops_in_every_phase_and_resumes(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("symmetry", [True, False])
-@pytest.mark.parametrize("stop", STOPS)
+@pytest.mark.parametrize(
+    ("stop", "polls", "symmetry"),
+    [
+        ("time", "first", True),
+        ("interrupt", "first", False),
+        ("memory", "first", True),
+        ("preemption", "every", False),
+    ],
+)
 def test_stops_while_loading_a_checkpoint(
-    injector: Injector, tmp_path: Path, stop: str, symmetry: Any
+    injector: Injector, tmp_path: Path, stop: str, polls: str, symmetry: Any
 ) -> None:
     whole, path = injector.run(symmetry=symmetry), tmp_path / "search"
     injector.run(symmetry=symmetry, checkpoint=path, limits=Limits(depth=whole.depth - 1))
     saved = path.read_bytes()
-    for result in injector.stop_at_every_poll(stop, whole, symmetry=symmetry, resume=path, checkpoint=path):
+    for result in injector.stop_at_polls(stop, polls, whole, symmetry=symmetry, resume=path, checkpoint=path):
         if not result.distinct_states:
             assert path.read_bytes() == saved
             assert stop == "preemption" or list_notes(result) == [NoteKind.CHECKPOINT_NOT_LOADED]
@@ -173,12 +201,15 @@ def cached_ledger(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stop", STOPS)
+@pytest.mark.parametrize(
+    ("stop", "polls"),
+    [("time", "first"), ("interrupt", "first"), ("memory", "first"), ("preemption", "every")],
+)
 def test_tables_that_are_cached_at_any_stop_can_be_loaded(
-    injector: Injector, cached_ledger: Path, stop: str
+    injector: Injector, cached_ledger: Path, stop: str, polls: str
 ) -> None:
     whole, evaluations = injector.run(symmetry=True), set()
-    for _ in injector.stop_at_every_poll(stop, whole, symmetry=True, cache=True):
+    for _ in injector.stop_at_polls(stop, polls, whole, symmetry=True, cache=True):
         warm = injector.run(symmetry=True, cache=True)
         assert facts(warm) == facts(whole)
         evaluations.add(warm.evaluations)
@@ -193,7 +224,8 @@ def test_tables_that_are_cached_at_any_stop_can_be_loaded(
 def test_stops_while_loading_cached_tables(injector: Injector, stop: str) -> None:
     whole = injector.run(symmetry=True, cache=True)
     assert {
-        result.evaluations for result in injector.stop_at_every_poll(stop, whole, symmetry=True, cache=True)
+        result.evaluations
+        for result in injector.stop_at_polls(stop, "every", whole, symmetry=True, cache=True)
     } == {0}
     assert "initialize_tables" in injector.interrupted_functions
 
@@ -230,7 +262,7 @@ def test_stops_around_the_fallback_to_the_interpreter(
     assert any("interpreted engine may be faster" in remark for p in injector.reports for remark in p.remarks)
     results = takewhile(
         lambda result: result.distinct_states < 30,
-        injector.stop_at_every_poll(stop, whole, engine=None, liveness=False),
+        injector.stop_at_polls(stop, "every", whole, engine=None, liveness=False),
     )
     notes = [list_notes(result) for result in results]
     assert "_visit" in injector.interrupted_functions

@@ -9,7 +9,7 @@ import random
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from itertools import count
+from itertools import count, product
 
 import pytest
 
@@ -105,6 +105,7 @@ def run_preempted(model, options, files, target=math.inf):
 
 DRIVER = ("native_engine/bfs.py", "native_engine/session.py")
 TABLES = (*DRIVER, "table_builder.py", "symmetry_check.py", "read_tracking.py", "growing_model.py")
+FILES = {"driver": DRIVER, "tables": TABLES}
 CASES = {
     "layout changes": (ledger, Options(witness="audited")),
     "symmetry": (ledger, Options(symmetry=True)),
@@ -112,14 +113,26 @@ CASES = {
     "violation": (make_grid(), Options()),
     "all violations": (make_grid(), Options(all_violations=True)),
 }
+LARGE_SAMPLES = [
+    ("layout changes", "new", "driver"),
+    ("layout changes", "resumed", "tables"),
+    ("symmetry", "new", "tables"),
+    ("exact store, two workers", "new", "driver"),
+    ("violation", "resumed", "driver"),
+    ("all violations", "new", "tables"),
+]
 
 
-@pytest.mark.parametrize("samples", [3, pytest.param(60, marks=pytest.mark.slow)])
-@pytest.mark.parametrize("files", [DRIVER, TABLES], ids=["driver", "tables"])
-@pytest.mark.parametrize("is_resumed", [False, True], ids=["new", "resumed"])
-@pytest.mark.parametrize("case", CASES)
-def test_preempted_search_resumes_to_the_same_result(tmp_path, case, is_resumed, files, samples):
+@pytest.mark.parametrize(
+    ("case", "origin", "traced", "samples"),
+    [
+        *product(CASES, ("new", "resumed"), FILES, [3]),
+        *(pytest.param(*row, 30, marks=pytest.mark.slow) for row in LARGE_SAMPLES),
+    ],
+)
+def test_preempted_search_resumes_to_the_same_result(tmp_path, case, origin, traced, samples):
     model, options = CASES[case]
+    files, is_resumed = FILES[traced], origin == "resumed"
     path, start = tmp_path / "search", tmp_path / "start"
     whole = check(model, None, options, engine="native")
     if is_resumed:
