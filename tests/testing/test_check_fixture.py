@@ -52,7 +52,9 @@ def test_accepts_a_model_by_path_module_or_object(check_model: CheckFixture, mod
 
 
 def test_accepts_a_model_name_with_command_line_options(check_model: CheckFixture) -> None:
-    claims = check_model("zab", servers=2, variant=["leader-keeps-its-history"], no_liveness=True, workers=1)
+    claims = check_model(
+        "zab", servers=2, transactions=1, variant=["leader-keeps-its-history"], no_liveness=True, workers=1
+    )
     assert claims.holds().variants == ("leader-keeps-its-history",)
 
 

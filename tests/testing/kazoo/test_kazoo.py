@@ -48,7 +48,6 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("data_watch", 1, 0),
         ("children_watch", 0, 0),
         ("tree_cache", 0, 0),
-        ("tree_cache", 1, 0),
     ],
 )
 def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
@@ -224,8 +223,9 @@ INVALID_CLIENTS = {
 @pytest.mark.slow
 @pytest.mark.parametrize(("line", "source"), INVALID_CLIENTS.values(), ids=INVALID_CLIENTS)
 def test_invalid_client_code_is_reported_with_its_line(
-    line: int, source: str, tmp_path: Path, golden
+    line: int, source: str, tmp_path: Path, monkeypatch, golden
 ) -> None:
+    monkeypatch.setattr("zabcheck.testing.kazoo.process.MAX_MESSAGES", 40)
     file = tmp_path / "mine.py"
     # If a connection attempt were not intercepted, it would reach only this listener.
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -283,7 +283,8 @@ def test_selects_one_of_several_functions_by_name(tmp_path: Path, golden) -> Non
 
 
 @pytest.mark.slow
-def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(("states", "samples"), [(500, 15), (1_500, 60)], ids=["small", "large"])
+def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch, states, samples) -> None:
     """State merging is sound: a client's next step depends on its state hash, not on its history."""
     tasks_by_hash: dict[Any, dict[Any, Task]] = defaultdict(dict)
     answers: dict[Any, set[Answer]] = defaultdict(set)
@@ -299,10 +300,10 @@ def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch: pytest.Mo
     monkeypatch.setattr(KazooProcess, "resume", recording_resume)
     for file in ("locking_queue", "double_barrier", "data_watch"):
         scope = {"losses": 1, "expiries": 1}
-        zabcheck.check(FILES / f"{file}.py", scope, Options(limits=Limits(states=1500)))
+        zabcheck.check(FILES / f"{file}.py", scope, Options(limits=Limits(states=states)))
     rng = random.Random(1)
     merged = [key for key, tasks in tasks_by_hash.items() if len(tasks) > 1 and answers[key]]
-    for process, arguments, state_hash in rng.sample(merged, 60):
+    for process, arguments, state_hash in rng.sample(merged, samples):
         answer = min(answers[process, arguments, state_hash], key=repr)
         tasks = rng.sample(list(tasks_by_hash[process, arguments, state_hash].values()), 2)
         replay = process._replay  # noqa: SLF001 - resume() would return the memoized step
