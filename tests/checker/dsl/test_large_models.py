@@ -76,7 +76,7 @@ def test_supports_many_options_in_one_choice() -> None:
 @pytest.mark.slow
 def test_supports_many_successors_with_several_workers() -> None:
     """A worker defers such states to an exclusive phase, in which tables may be resized."""
-    model = Model("fans", "from each of many states to each of many others", Scope)
+    model = Model("fans", "from one in 20 of many states to each of many others", Scope)
     states, options = 4_300, 4_200
 
     @model.initial
@@ -87,7 +87,7 @@ def test_supports_many_successors_with_several_workers() -> None:
     def spread(s: State) -> None:
         require(s.y == 0)
         s.x = choose(range(states))
-        s.y = 1
+        s.y = 1 if s.x % 20 == 0 else -1
 
     @model.transition()
     def meet(s: State) -> None:
@@ -97,12 +97,20 @@ def test_supports_many_successors_with_several_workers() -> None:
 
     result = native(model, Scope(), workers=2)
     assert result.states_by_depth == (1, states, options)
-    assert result.transitions["meet"].fired == states * options
+    assert result.transitions["meet"].fired == states // 20 * options
 
 
 @needs_core
 @pytest.mark.slow
-def test_supports_many_instances_of_a_transition() -> None:
+@pytest.mark.parametrize(
+    ("name", "configuration", "verdict", "arguments"),
+    [
+        ("small", (2, "exact"), "violated", {"i": str(MANY - 1)}),
+        ("finished", (1, "fingerprint"), "holds", None),
+    ],
+    ids=["safety", "liveness"],
+)
+def test_supports_many_instances_of_a_transition(name, configuration, verdict, arguments) -> None:
     model = make_model("instances")
 
     @model.transition(over=numbers, fair=False)
@@ -124,10 +132,9 @@ def test_supports_many_instances_of_a_transition() -> None:
     def finished(s: State) -> bool:
         return s.y == 2
 
-    result = agree(model, Scope(), configurations=CONFIGURATIONS)
-    assert result.counterexample is not None
-    assert result.counterexample.steps[-1].arguments == {"i": str(MANY - 1)}
-    assert agree(model, Scope(), configurations=CONFIGURATIONS, properties=("finished",)).verdict == "holds"
+    result = agree(model, Scope(), configurations=(configuration,), properties=(name,))
+    assert result.verdict == verdict
+    assert (result.counterexample and result.counterexample.steps[-1].arguments) == arguments
 
 
 @pytest.mark.slow

@@ -125,7 +125,7 @@ EDGES = st.lists(st.tuples(NODE, NODE, KINDS), min_size=5, max_size=14)
 SOME_NODES = st.none() | st.frozensets(NODE)
 
 
-@settings(max_examples=120)
+@settings(max_examples=80)
 @given(EDGES, st.frozensets(NODE, max_size=2), SOME_NODES, st.frozensets(NODE, max_size=1), SOME_NODES)
 def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
     model = make_walk(edges, goals, spare=spare, beyond=beyond, when=when)

@@ -63,7 +63,7 @@ def compare(seed, folder, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(0, 40, 20))
-def test_agrees_with_unsplit_evaluation(first, tmp_path, monkeypatch):
-    results = [compare(seed, tmp_path, monkeypatch)[1] for seed in range(first, first + 20)]
+@pytest.mark.parametrize("seeds", [(6, 7, 8), range(9, 27)], ids=["small", "large"])
+def test_agrees_with_unsplit_evaluation(seeds, tmp_path, monkeypatch):
+    results = [compare(seed, tmp_path, monkeypatch)[1] for seed in seeds]
     assert {"holds", "violated"} <= {getattr(result, "verdict", None) for result in results}

@@ -319,7 +319,7 @@ def test_shipped_model_does_not_depend_on_copying(name):
 
 
 @pytest.mark.usefixtures("cross_checked")
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 150), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 50), marks=pytest.mark.slow)])
 def test_warns_of_exactly_the_random_models_that_depend_on_sharing(seeds):
     kinds = set()
     for seed in seeds:

@@ -7,7 +7,7 @@ from math import comb
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume
 
 from tests.checker import protocols
 from tests.checker.agreement import (
@@ -22,6 +22,7 @@ from tests.checker.agreement import (
     verdicts,
 )
 from tests.checker.orbit_oracle import compute_orbits, list_levels
+from tests.checker.sampling import run_examples
 from tests.strategies import IDS, Program, Scope, build, programs
 from zabcheck.checker import CheckerError, Id, Model, Options, UsageError, check, option, require
 
@@ -349,7 +350,8 @@ def test_rejects_an_asymmetric_function(declaration: str, predicate: str, golden
     golden("\n".join(sorted(messages)))
 
 
-def compare(program: Program, states: int) -> None:
+def compare(program: Program, states: int) -> bool:
+    """Assert that the reduced search stores one state of each orbit; return whether that saved any state."""
     assume(program.nodes > 1)
     model, scope = build(program), Scope(program.nodes)
     limits = bounded(model, scope, states)
@@ -365,24 +367,17 @@ def compare(program: Program, states: int) -> None:
     assert (reduced.verdict, reduced.reason) == (full.verdict, full.reason)
     assert verdicts(reduced) == verdicts(full)
     assert reduced.properties == full.properties
+    return reduced.distinct_states < full.distinct_states
 
 
 @pytest.mark.slow
-@settings(max_examples=60, derandomize=True, database=None)
-@given(programs())
-def test_reduced_search_matches_the_full_search_on_random_models(program: Program) -> None:
-    compare(program, 150)
+@pytest.mark.parametrize(("examples", "states"), [(15, 50), (70, 700)], ids=["small", "large"])
+def test_reduced_search_matches_the_full_search_on_random_models(examples: int, states: int) -> None:
+    assert any(run_examples(lambda program: compare(program, states), programs(), examples))
 
 
 @pytest.mark.slow
-@settings(max_examples=60, derandomize=True, database=None)
-@given(programs())
-def test_reduced_search_matches_the_full_search_from_an_asymmetric_state(program: Program) -> None:
-    compare(replace(program, has_leader=True), 300)
-
-
-@pytest.mark.slow
-@settings(max_examples=200)
-@given(programs())
-def test_reduced_search_matches_the_full_search_on_larger_random_models(program: Program) -> None:
-    compare(program, 1_500)
+@pytest.mark.parametrize(("examples", "states"), [(15, 100), (40, 300)], ids=["small", "large"])
+def test_reduced_search_matches_the_full_search_from_an_asymmetric_state(examples: int, states: int) -> None:
+    with_leader = programs().map(lambda program: replace(program, has_leader=True))
+    assert any(run_examples(lambda program: compare(program, states), with_leader, examples))

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
 
 from tests.checker.agreement import agree, bounded, needs_core, verdicts
+from tests.checker.sampling import run_examples
 from tests.strategies import Program, build, programs
 from tests.strategies import Scope as Nodes
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, option, require, simulate
@@ -89,12 +89,17 @@ def test_a_limit_leaves_the_rest_undecided() -> None:
 
 @pytest.mark.slow
 @needs_core
-@settings(max_examples=25, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
-@given(programs())
-def test_engines_agree_on_random_models(program: Program) -> None:
-    model: Model[Any] = build(program)
-    scope = Nodes(program.nodes)
-    agree(model, scope, configurations=CONFIGURATIONS, limits=bounded(model, scope, 200), all_violations=True)
+def test_engines_agree_on_random_models() -> None:
+    def compare(program: Program) -> bool:
+        # Few programs violate two of their own properties, so also forbid each goal.
+        invariants = [replace(claim, kind="never") for claim in program.claims if claim.kind == "once"]
+        program = replace(program, claims=(*program.claims, *invariants))
+        model, scope = build(program), Nodes(program.nodes)
+        limits = bounded(model, scope, 60)
+        result = agree(model, scope, configurations=CONFIGURATIONS, limits=limits, all_violations=True)
+        return bool(result.other_violations)
+
+    assert any(run_examples(compare, programs(), 25))
 
 
 def test_simulation_rejects_all_violations(golden: Any) -> None:

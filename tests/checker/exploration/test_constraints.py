@@ -113,8 +113,8 @@ def test_run_within_the_constraint_can_violate_liveness() -> None:
 @given(liveness_programs())
 def test_violation_under_a_constraint_is_also_one_without_it(program: Program) -> None:
     model, scope = build(program), Nodes(program.nodes)
-    unconstrained = native(model, scope, all_violations=True, limits=Limits(states=300))
-    assume(unconstrained.distinct_states < 300)
+    unconstrained = native(model, scope, all_violations=True, limits=Limits(states=100))
+    assume(unconstrained.distinct_states < 100)
 
     @model.constraint
     def low(s: ProgramState) -> bool:

@@ -209,8 +209,7 @@ LINUX = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="reads /
 @pytest.mark.slow
 @LINUX
 @needs_core
-@pytest.mark.parametrize("workers", [1, 2])
-@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize(("store", "workers"), [("exact", 1), ("fingerprint", 2)])
 def test_native_engine_stays_within_the_memory_limit(store: str, workers: int) -> None:
     """The search runs in a fresh process, whose peak does not include the test process's memory."""
     limit = 120 << 20
@@ -224,7 +223,8 @@ def test_native_engine_stays_within_the_memory_limit(store: str, workers: int) -
 @LINUX
 @pytest.mark.slow
 def test_interpreted_engine_stays_within_the_memory_limit() -> None:
-    limit = 32 << 20
+    *_, initial_peak = run_with_memory(1, "interpreted")
+    limit = initial_peak + (3 << 20)
     verdict, reason, levels, peak = run_with_memory(limit, "interpreted")
     assert (verdict, reason) == ("incomplete", str(StopReason(StopCause.MEMORY_LIMIT, limit)))
     assert levels[:4] == FIRST_LEVELS[:4]

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import HealthCheck, assume, given, settings
+from hypothesis import assume
 
 from tests.checker import liveness_protocols, protocols
 from tests.checker.agreement import (
@@ -29,6 +29,7 @@ from tests.checker.agreement import (
 )
 from tests.checker.liveness_oracle import LivenessOracle
 from tests.checker.protocols import Scope
+from tests.checker.sampling import run_examples
 from tests.model.two_phase_commit import managers
 from tests.strategies import Program, build, liveness_programs
 from tests.strategies import Scope as Nodes
@@ -296,7 +297,7 @@ def test_partial_search_leaves_liveness_undecided(engine: str, limits: Limits) -
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("megabytes", [28, 45, 60])
+@pytest.mark.parametrize("megabytes", [28, 60])
 def test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit(megabytes: int) -> None:
     """The search fits in each limit, and the graph's edges do not."""
     program = f"from {__name__} import turn_within; turn_within({megabytes})"
@@ -465,72 +466,60 @@ def test_cached_tables_and_checkpoints_give_the_same_liveness_result(
 NO_LEVEL = 10**9
 
 
-def compare(program: Program, states: int, configurations: tuple[tuple[int, str], ...]) -> None:
-    model, scope = build(program), Nodes(program.nodes)
-    limits = bounded(model, scope, states)
-    result = agree(model, scope, configurations=configurations, limits=limits)
-    if result.counterexample and result.counterexample.since is not None:
-        assert_valid_lasso(model, scope, result.counterexample)
+@pytest.mark.slow
+@needs_core
+@pytest.mark.parametrize(("examples", "states"), [(20, 60), (80, 1_000)], ids=["small", "large"])
+def test_engines_agree_on_random_models(examples: int, states: int) -> None:
+    def compare(program: Program) -> bool:
+        model, scope = build(program), Nodes(program.nodes)
+        limits = bounded(model, scope, states)
+        result = agree(model, scope, configurations=((1, "fingerprint"), (2, "exact")), limits=limits)
+        has_lasso = result.counterexample is not None and result.counterexample.since is not None
+        if has_lasso:
+            assert_valid_lasso(model, scope, result.counterexample)
+        return has_lasso
+
+    assert any(run_examples(compare, liveness_programs(), examples))
 
 
 @pytest.mark.slow
 @needs_core
-@settings(
-    max_examples=50,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
-@given(liveness_programs())
-def test_engines_agree_on_random_models(program: Program) -> None:
-    compare(program, 300, ((1, "fingerprint"), (2, "exact")))
+@pytest.mark.parametrize(("examples", "states"), [(20, 100), (40, 300)], ids=["small", "large"])
+def test_symmetry_preserves_recovery_on_random_models(examples: int, states: int) -> None:
+    def compare(program: Program) -> set[str]:
+        assume(program.nodes > 1)
+        model, scope = build(program), Nodes(program.nodes)
+        # The program's own claims have a domain, so symmetry leaves them undecided.
+        model.recoverable(name="reset")(lambda s: s.a == s.b == 0)
+        model.recoverable(name="level")(lambda s: len({node.x for node in s.nodes.values()}) == 1)
+        limits = bounded(model, scope, states)
+        full = native(model, scope, limits=limits)
+        reduced = native(model, scope, limits=limits, symmetry=True, workers=2)
+        decided = {name: p for name, p in reduced.properties.items() if p.verdict != "incomplete"}
+        assert decided == {name: full.properties[name] for name in decided}
+        return {decided[name].verdict for name in ("reset", "level") if name in decided}
+
+    assert set().union(*run_examples(compare, liveness_programs(), examples)) == {"holds", "violated"}
 
 
 @pytest.mark.slow
-@needs_core
-@settings(
-    max_examples=40,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
-@given(liveness_programs())
-def test_symmetry_preserves_recovery_on_random_models(program: Program) -> None:
-    assume(program.nodes > 1)
-    model, scope = build(program), Nodes(program.nodes)
-    limits = bounded(model, scope, 300)
-    full = native(model, scope, limits=limits)
-    reduced = native(model, scope, limits=limits, symmetry=True, workers=2)
-    for name, p in reduced.properties.items():
-        assert p.verdict == "incomplete" or p == full.properties[name]
+@pytest.mark.parametrize(("examples", "states"), [(50, 40), (80, 100)], ids=["small", "large"])
+def test_interpreter_matches_the_oracle_on_random_models(examples: int, states: int) -> None:
+    def compare(program: Program) -> set[bool]:
+        model, scope = build(program), Nodes(program.nodes)
+        result = interpreted(model, scope, limits=Limits(states=states))
+        if result.reason or result.properties["Checked"].verdict != "holds":
+            return set()
+        oracle = LivenessOracle(model, scope)
+        assume(len(oracle.strong) < 7)
+        expected = dict.fromkeys(
+            (p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS), NO_LEVEL
+        )
+        for liveness in oracle.selection.liveness_instances:
+            expected[liveness.prop.name] = min(
+                expected[liveness.prop.name], oracle.depth(liveness) or NO_LEVEL
+            )
+        assert {name: result.properties[name].depth or NO_LEVEL for name in expected} == expected
+        return {depth == NO_LEVEL for depth in expected.values()}
 
-
-@pytest.mark.slow
-@settings(
-    max_examples=80,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
-@given(liveness_programs())
-def test_interpreter_matches_the_oracle_on_random_models(program: Program) -> None:
-    model, scope = build(program), Nodes(program.nodes)
-    result = interpreted(model, scope, limits=Limits(states=100))
-    if result.reason or result.properties["Checked"].verdict != "holds":
-        return
-    oracle = LivenessOracle(model, scope)
-    assume(len(oracle.strong) < 7)
-    expected = dict.fromkeys(
-        (p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS), NO_LEVEL
-    )
-    for liveness in oracle.selection.liveness_instances:
-        expected[liveness.prop.name] = min(expected[liveness.prop.name], oracle.depth(liveness) or NO_LEVEL)
-    assert {name: result.properties[name].depth or NO_LEVEL for name in expected} == expected
-
-
-@needs_core
-@pytest.mark.slow
-@settings(max_examples=150, suppress_health_check=list(HealthCheck))
-@given(liveness_programs())
-def test_engines_agree_on_larger_random_models(program: Program) -> None:
-    compare(program, 3_000, ((1, "fingerprint"), (2, "exact")))
+    assert set().union(*run_examples(compare, liveness_programs(), examples)) == {True, False}

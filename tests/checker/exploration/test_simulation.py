@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import given, settings
 
 from tests.checker import protocols
 from tests.checker.agreement import (
@@ -17,6 +16,7 @@ from tests.checker.agreement import (
     get_stop_reason,
     needs_core,
 )
+from tests.checker.sampling import run_examples
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Model, Options, Simulation, UsageError, simulate
 from zabcheck.checker.diagnostics import StopCause, StopReason
@@ -105,15 +105,18 @@ def test_both_engines_take_the_same_walks(model: Model[Any], variant: str | None
 
 @pytest.mark.slow
 @needs_core
-@settings(max_examples=60, derandomize=True, database=None)
-@given(programs())
-def test_engines_take_the_same_walks_on_random_models(program: Program) -> None:
-    model, scope = build(program), Scope(program.nodes)
-    interpreted, native = (
-        run_walks(model, scope, Simulation(1, 10, 15), engine, witness=first_goal(model))
-        for engine in ("interpreted", "native")
-    )
-    assert facts(interpreted) == facts(native)
+@pytest.mark.parametrize("examples", [15, 60])
+def test_engines_take_the_same_walks_on_random_models(examples: int) -> None:
+    def compare(program: Program) -> int:
+        model, scope = build(program), Scope(program.nodes)
+        interpreted, native = (
+            run_walks(model, scope, Simulation(1, 10, 15), engine, witness=first_goal(model))
+            for engine in ("interpreted", "native")
+        )
+        assert facts(interpreted) == facts(native)
+        return native.generated_states
+
+    assert max(run_examples(compare, programs(), examples)) > 100
 
 
 @pytest.mark.parametrize("engine", ENGINES)

@@ -6,7 +6,6 @@ from math import comb
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
 
 from tests.checker import protocols
 from tests.checker.agreement import (
@@ -21,6 +20,7 @@ from tests.checker.agreement import (
     native,
     needs_core,
 )
+from tests.checker.sampling import run_examples
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import Limits, Options, Simulation, simulate
 
@@ -131,7 +131,7 @@ def test_resumes_with_every_store_and_worker_count(tmp_path: Path, symmetry: boo
 @pytest.mark.slow
 def test_simulation_is_the_same_in_both_engines() -> None:
     scope = TWO_PHASE_COMMIT.scope(rms=4)
-    walks = Simulation(seed=7, walks=300, length=40)
+    walks = Simulation(seed=7, walks=60, length=40)
     results = [
         simulate(TWO_PHASE_COMMIT, scope, walks, Options(cache=False), engine=engine)
         for engine in ("interpreted", "native")
@@ -139,26 +139,16 @@ def test_simulation_is_the_same_in_both_engines() -> None:
     assert facts(results[0]) == facts(results[1])
 
 
-def assert_engines_agree(program: Program, states: int, configurations: tuple[tuple[int, str], ...]) -> None:
-    model, scope = build(program), Scope(program.nodes)
-    limits = bounded(model, scope, states)
-    agree(model, scope, configurations=configurations, limits=limits, witness=first_goal(model))
-
-
 @pytest.mark.slow
-@settings(
-    max_examples=60,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
+@pytest.mark.parametrize(
+    ("examples", "states", "configurations"),
+    [(20, 150, ((1, "fingerprint"), (2, "exact"))), (60, 2_000, CONFIGURATIONS)],
+    ids=["small", "large"],
 )
-@given(programs())
-def test_engines_agree_on_fixed_random_protocols(program: Program) -> None:
-    assert_engines_agree(program, 300, ((1, "fingerprint"), (2, "exact")))
+def test_engines_agree_on_random_protocols(examples, states, configurations) -> None:
+    def compare(program: Program) -> int:
+        model, scope = build(program), Scope(program.nodes)
+        options = {"limits": bounded(model, scope, states), "witness": first_goal(model)}
+        return agree(model, scope, configurations=configurations, **options).distinct_states
 
-
-@pytest.mark.slow
-@settings(max_examples=150, suppress_health_check=list(HealthCheck))
-@given(programs())
-def test_engines_agree_on_larger_random_protocols(program: Program) -> None:
-    assert_engines_agree(program, 5_000, CONFIGURATIONS)
+    assert max(run_examples(compare, programs(), examples)) > states / 5

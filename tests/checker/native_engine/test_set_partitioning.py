@@ -6,10 +6,10 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from hypothesis import HealthCheck, given, settings
 
 from tests.checker import random_invariants as messages
 from tests.checker.agreement import CONFIGURATIONS, bounded, facts, interpreted, native, needs_core
+from tests.checker.sampling import run_examples
 from tests.strategies import Program, Scope, build, programs
 from zabcheck.checker import (
     Id,
@@ -174,24 +174,23 @@ def test_simulation_is_the_same_in_both_engines(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.slow
-@settings(
-    max_examples=60,
-    derandomize=True,
-    database=None,
-    suppress_health_check=list(HealthCheck),
-)
-@given(programs())
-def test_engines_agree_on_random_protocols_with_one_member_per_part(program: Program) -> None:
-    model, scope = build(program), Scope(program.nodes)
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(SetOf, "room", 1)
-        limits = bounded(model, scope, 300)
+@pytest.mark.parametrize(("examples", "states"), [(15, 50), (40, 300)], ids=["small", "large"])
+def test_engines_agree_on_random_protocols_with_one_member_per_part(monkeypatch, examples, states) -> None:
+    monkeypatch.setattr(SetOf, "room", 1)
+    monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
+
+    def compare(program: Program) -> bool:
+        model, scope = build(program), Scope(program.nodes)
+        limits, reports = bounded(model, scope, states), []
         expected = comparable_facts(interpreted(model, scope, limits=limits))
         for workers, store in ((1, "fingerprint"), (2, "exact")):
-            assert (
-                comparable_facts(native(model, scope, workers=workers, store=store, limits=limits))
-                == expected
+            result = native(
+                model, scope, workers=workers, store=store, limits=limits, on_progress=reports.append
             )
+            assert comparable_facts(result) == expected
+        return any("restarts" in remark for progress in reports for remark in progress.remarks)
+
+    assert any(run_examples(compare, programs(), examples)), "no set outgrew its parts"
 
 
 @dataclass

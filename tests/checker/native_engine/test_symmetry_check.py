@@ -82,9 +82,10 @@ def test_stores_the_orbits_that_brute_force_finds(ids: int) -> None:
 
 
 @pytest.mark.slow
-def test_rejects_an_invariant_that_fails_for_any_single_queue() -> None:
+@pytest.mark.parametrize("stride", [7, 1])
+def test_rejects_an_invariant_that_fails_for_any_single_queue(stride: int) -> None:
     """The reduced search stores one of the 60 queues, so only the whole group reaches all of them."""
-    for forbidden in permutations(customers(Scope()), 3):
+    for forbidden in list(permutations(customers(Scope()), 3))[::stride]:
         model = make_shop()
         model.invariant(name="P")(lambda s, forbidden=forbidden: s.queue.value != forbidden)
         with pytest.raises(UsageError, match="property 'P' is not symmetric"):

@@ -162,8 +162,7 @@ print(result.verdict, result.distinct_states, result.generated_states, result.de
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("workers", [1, 2])
-@pytest.mark.parametrize("store", STORES)
+@pytest.mark.parametrize(("store", "workers"), [("fingerprint", 1), ("exact", 2)])
 @pytest.mark.linux("RLIMIT_AS")
 def test_keys_are_repacked_when_a_block_outgrows_its_bits(store: str, workers: int) -> None:
     """Runs in a subprocess with limited address space, because a defect in repacking can exhaust memory."""

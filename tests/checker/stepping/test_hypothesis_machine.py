@@ -34,7 +34,7 @@ def test_a_correct_model_passes() -> None:
 def test_failing_run_is_shrunk() -> None:
     many = settings(BRIEF, max_examples=300)
     with pytest.raises(AssertionError, match=r"has committed, .* has aborted") as caught:
-        run(state_machine(two_phase_commit, variant="hasty", properties=["consistent"]), many)
+        run(state_machine(two_phase_commit, {"rms": 2}, variant="hasty", properties=["consistent"]), many)
     steps = [note for note in caught.value.__notes__ if ".take(" in note]
     assert 1 <= len(steps) <= BRIEF.stateful_step_count // 2  # five suffice, but shrinking may stop earlier
 
