@@ -236,14 +236,23 @@ def load_truths(folder: Path) -> dict[str, str]:
 @pytest.mark.servers
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.usefixtures("installed_release")
-def test_sample_meets_targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("options", "truths"),
+    [
+        ("--first-seed 2 --ensembles 1 --fault trust_empty_snapshot", {"2": "diverged"}),
+        ("--ensembles 2 --fault none trust_empty_snapshot", {"0": "healthy", "1": "diverged"}),
+    ],
+    ids=["small", "large"],
+)
+def test_sample_meets_targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, options, truths) -> None:
     monkeypatch.setattr("tests.real.diagnosis.record.find_obstacle", lambda: "this sample runs on loopback")
-    main(["record", str(tmp_path), "--ensembles", "2", "--fault", "none", "trust_empty_snapshot"])
-    assert load_truths(tmp_path) == {"0": "healthy", "1": "diverged"}
+    main(["record", str(tmp_path), *options.split()])
+    assert load_truths(tmp_path) == truths
     assert main(["score", str(tmp_path)]) == 0
 
 
 @pytest.mark.servers
+@pytest.mark.always  # has no small case, since the partition must outlast the timeouts and several elections
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.usefixtures("installed_release")
 def test_names_a_partition_during_and_after_it(tmp_path: Path) -> None:

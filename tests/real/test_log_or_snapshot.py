@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import random
 import re
 import shutil
 from contextlib import closing
@@ -51,9 +50,17 @@ def are_snapshots_complete(home):
     return all(path.read_bytes().endswith(b"\0\0\0\1/") for path in home.glob("data/version-2/snapshot.*"))
 
 
-def test_sync_source_matches_apache_zookeeper(tmp_path: Path) -> None:
-    """The leader takes a snapshot and rolls its log every few hundred writes."""
-    rng = random.Random(1)
+@pytest.mark.parametrize(
+    ("large_znodes", "missed_writes"),
+    [(3, (600, 600)), (0, (1500, 600, 2000, 1300, 800, 1000, 1000, 1300, 1300))],
+    ids=["far from the size limit", "near the size limit"],
+)
+def test_sync_source_matches_apache_zookeeper(tmp_path: Path, large_znodes: int, missed_writes) -> None:
+    """The leader takes a snapshot and rolls its log every few hundred writes.
+
+    It syncs from logs of up to a third of the snapshot's size. Large znodes exceed that limit in the first round, and
+    raise it for the later ones.
+    """
     decisions: list[tuple[bool, bool]] = []
     layout = EnsembleLayout(
         tmp_path / "ensemble", client_port=free_ports(3)[0], direct=True, settings=("snapCount=400",)
@@ -62,9 +69,11 @@ def test_sync_source_matches_apache_zookeeper(tmp_path: Path) -> None:
         force_leader(ensemble, 3)
         with closing(Writer(f"127.0.0.1:{layout.port(3)}")) as writer:
             log = layout.home(3) / "zookeeper.log"
-            for missed in (1500, *rng.choices((600, 800, 1000, 1300, 2000), k=8)):
+            for missed in missed_writes:
                 ensemble.kill(1)
                 writer.write_pipelined(missed)
+                for number in range(0 if decisions else large_znodes):
+                    writer.client.create(f"/large{number}", bytes(900_000))
                 wait_until(lambda: are_snapshots_complete(layout.home(3)), "the last snapshot is written")
                 files = shutil.copytree(layout.home(3) / "data" / "version-2", tmp_path / str(len(decisions)))
                 log_offset = log.stat().st_size

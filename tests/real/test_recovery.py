@@ -25,7 +25,11 @@ def releases():
 
 
 def test_predicts_whether_and_where_servers_start(releases, tmp_path):
-    results = list(compare(tmp_path, range(12), *next(iter(releases.items()))))
+    release = next(iter(releases.items()))
+    results = [
+        *compare(tmp_path, range(12), *release, in_one_jvm=True),
+        *compare(tmp_path, range(2), *release),
+    ]
     assert [result for result in results if result[2] != result[3]] == []
     assert {start.zxid is None for *_, start in results} == {True, False}
 
@@ -108,10 +112,20 @@ def test_moving_files_aside_restores_the_complete_tree(damage, ensemble):
     ensemble.assert_trees_complete()
 
 
-def test_advised_start_order_keeps_the_only_copy(ensemble):
+def leave_one_server_behind(ensemble):
+    """Kill a follower, write without it, and return its id.
+
+    It misses several snapshots, so that it later gets SNAP. After a DIFF, a leader that needs it for a quorum often
+    waits for initLimit (ZOOKEEPER-4685).
+    """
     lagging = ensemble.start_and_fill()
     ensemble.kill(lagging)
-    ensemble.write(3)
+    ensemble.write(50)
+    return lagging
+
+
+def test_advised_start_order_keeps_the_only_copy(ensemble):
+    lagging = leave_one_server_behind(ensemble)
     wiped, damaged = sorted(ensemble.processes)
     ensemble.kill(wiped)
     ensemble.kill(damaged)
@@ -130,9 +144,7 @@ def test_advised_start_order_keeps_the_only_copy(ensemble):
 
 
 def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble):
-    lagging = ensemble.start_and_fill()
-    ensemble.kill(lagging)
-    ensemble.write(3)
+    lagging = leave_one_server_behind(ensemble)
     damaged = list(ensemble.processes)
     for sid in damaged:
         ensemble.kill(sid)

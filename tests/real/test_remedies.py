@@ -106,9 +106,9 @@ class Deployment(Ensemble):
         """Return the value and Stat of each znode that the test may have written."""
         with self.connect(sid) as client:
             client.sync("/")
-            return {
-                f"/{name}": client.get(f"/{name}") for name in client.get_children("/") if name != "zookeeper"
-            }
+            paths = [f"/{name}" for name in client.get_children("/") if name != "zookeeper"]
+            pending = {path: client.get_async(path) for path in paths}
+            return {path: result.get(timeout=TIMEOUT) for path, result in pending.items()}
 
     def assert_trees_complete(self):
         self.leader()

@@ -32,10 +32,9 @@ if TYPE_CHECKING:
 REPOSITORY = Path(__file__).parents[3]
 
 
-def prepare_release(version: str, jar_dir: Path, folder: Path, ports: Sequence[int]) -> Release:
-    """Run a small ensemble whose leader dumps its classes, which shortens every later start."""
-    release = Release(version, select_jars(jar_dir), folder / f"{version}.jsa")
-    cluster = Cluster(folder / version, list(ports))
+def dump_classes(release: Release, ports: Sequence[int]) -> None:
+    """Run a small ensemble whose leader writes the release's class archive, which shortens every later start."""
+    cluster = Cluster(release.class_archive.with_suffix(""), list(ports))
     try:
         cluster.add_server(release)
         leader = cluster.add_server(release)
@@ -45,7 +44,10 @@ def prepare_release(version: str, jar_dir: Path, folder: Path, ports: Sequence[i
         leader.stop()
     finally:
         cluster.kill_all()
-    return release
+
+
+def make_release(version: str, jar_dir: Path, folder: Path) -> Release:
+    return Release(version, select_jars(jar_dir), folder / f"{version}.jsa")
 
 
 def run_job(job: Job, module: str) -> str:
@@ -95,7 +97,10 @@ def run_plans(
         port_blocks.put(ports[job::jobs])
     with tempfile.TemporaryDirectory(prefix="zk-classes-") as classes:
         versions = sorted(jar_dirs, key=lambda version: [part.zfill(3) for part in version.split(".")])
-        releases = [prepare_release(version, jar_dirs[version], Path(classes), ports) for version in versions]
+        releases = [make_release(version, jar_dirs[version], Path(classes)) for version in versions]
+        if len(pending) > 1:  # an archive takes longer to write than it saves a single ensemble
+            for release in releases:
+                dump_classes(release, ports)
 
         def record_plan(plan: Plan | OperatorPlan) -> str:
             block, target = port_blocks.get(), folder.resolve() / str(plan.seed)

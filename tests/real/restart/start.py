@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from tests.real.diagnosis.cluster import PORTS_PER_ENSEMBLE, Cluster, poll
 from tests.real.diagnosis.random_operator.client import SESSION_MILLIS
 from tests.real.diagnosis.random_operator.truth import EVIDENCE_NAME
-from tests.real.diagnosis.record import prepare_release
+from tests.real.diagnosis.record import dump_classes, make_release
 from tests.real.diagnosis.workload import read_tree
 from zabcheck.implementation.local.layout import free_ports
 
@@ -116,7 +116,8 @@ class Starter:
     def _copy_ensemble(self, evidence: Path, outage: Outage, scratch: Path) -> Cluster:
         ports, version = free_ports(PORTS_PER_ENSEMBLE), outage.release
         if version not in self._releases:
-            self._releases[version] = prepare_release(version, self._jar_dirs[version], self._scratch, ports)
+            self._releases[version] = make_release(version, self._jar_dirs[version], self._scratch)
+            dump_classes(self._releases[version], ports)
         settings = [f"maxSessionTimeout={SESSION_MILLIS}", f"snapCount={outage.snap_count}"]
         cluster = Cluster(scratch, ports, settings=settings)
         for sid in outage.voters:
