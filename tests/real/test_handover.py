@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import time
+from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -88,7 +89,10 @@ def run_workload(client: KazooClient, name: str, hosts: str) -> None:
     other.close()
 
 
-def test_implementations_recover_each_others_data(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "stop_signals", [*permutations([signal.SIGTERM, signal.SIGKILL])], ids=["stop", "kill"]
+)
+def test_implementations_recover_each_others_data(tmp_path: Path, stop_signals) -> None:
     if not is_installed():
         assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
         pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
@@ -101,9 +105,7 @@ def test_implementations_recover_each_others_data(tmp_path: Path) -> None:
         server.run(ours=True)
         client.start(timeout=TIMEOUT)
         session = client.client_id
-        for number, stop_signal in enumerate(
-            [signal.SIGTERM, signal.SIGKILL, signal.SIGKILL, signal.SIGTERM]
-        ):
+        for number, stop_signal in enumerate(stop_signals):
             run_workload(client, f"turn-{number}", hosts)
             before = read_tree(client)
             server.end(stop_signal)

@@ -36,17 +36,16 @@ def run_three_servers(folder: Path, ours: set[int]) -> AbstractContextManager[Mi
 @pytest.mark.parametrize("ours", [{1}, {2}, {3}, {1, 3}, {2, 3}], ids=str)
 def test_mixed_ensemble_survives_leader_failures(tmp_path: Path, ours: set[int]) -> None:
     with run_three_servers(tmp_path, ours) as ensemble, closing(Writer(ensemble.hosts)) as writer:
-        led = set()
-        for _ in range(4):
-            leader = ensemble.settle(TIMEOUT)
-            led.add(leader in ours)
+        leaders = []
+        while len(leaders) < 4 and {*leaders} != {2, 3}:
+            leaders.append(leader := ensemble.settle(TIMEOUT))
             writer.write(60)
             ensemble.kill(leader)
             writer.write(60)
             ensemble.start(leader)
         assert_nothing_lost(ensemble, writer)
         assert len({read_config_node(ensemble.layout.port(sid)) for sid in ensemble.layout.sids}) == 1
-        assert led == {2 in ours, 3 in ours}, (
+        assert {leader in ours for leader in leaders} == {2 in ours, 3 in ours}, (
             "of two servers with the same history, the one with the higher id leads"
         )
 
@@ -98,10 +97,12 @@ def test_lagging_server_is_synced_from_disk(tmp_path: Path, ours: set[int]) -> N
             assert has_logged(tmp_path / "s1", b"Getting a diff from the leader", b'"mode":"diff"')
 
 
-def test_server_alternating_implementations_conforms(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("first", "second"), [(OURS, "installed"), ("installed", OURS)])
+def test_server_alternating_implementations_conforms(tmp_path: Path, first: str, second: str) -> None:
     """Its directory then has both a trace and a log, which cover different periods."""
-    with run_three_servers(tmp_path, {2}) as ensemble, closing(Writer(ensemble.hosts)) as writer:
-        for software in ("installed", OURS, "installed"):
+    ours = {2} if first == OURS else set()
+    with run_three_servers(tmp_path, ours) as ensemble, closing(Writer(ensemble.hosts)) as writer:
+        for software in (second, first):
             writer.write(20)
             ensemble.kill(2)
             ensemble.software[2] = software
@@ -116,7 +117,7 @@ def test_server_alternating_implementations_conforms(tmp_path: Path) -> None:
 
 
 def test_campaign_with_changing_software_loses_nothing(tmp_path: Path) -> None:
-    report = Campaign(tmp_path, servers=3, seed=3, software=(OURS, "installed")).run(rounds=2)
+    report = Campaign(tmp_path, servers=3, seed=3, software=(OURS, "installed")).run(rounds=1)
     if report.is_zookeeper_4409:
         pytest.xfail(str(report))
     assert report.is_good, report

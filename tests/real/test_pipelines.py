@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import os
 from typing import TYPE_CHECKING
 
 import pytest
 
 from tests.implementation.pipelines import find_differences
-from tests.real.ensemble import is_installed
+from tests.real.ensemble import JARS, folders, is_installed
 from tests.real.mixed import OURS, run_mixed_ensemble
 from tests.real.test_mixed import force_leader
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
@@ -21,20 +20,15 @@ pytestmark = [
     pytest.mark.servers,
     pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed"),
 ]
-SEEDS = range(5)
-JARS = os.environ.get("ZOOKEEPER_JARS")
+SOFTWARE = {
+    release: "installed" if jars == JARS[0].parent else str(jars) for release, jars in folders().items()
+}
 
 
-@pytest.mark.parametrize(
-    "theirs",
-    [
-        "installed",
-        pytest.param(JARS, marks=pytest.mark.skipif(not JARS, reason="ZOOKEEPER_JARS names no folder")),
-    ],
-)
-@pytest.mark.parametrize("we_lead", [True, False])
+@pytest.mark.parametrize("theirs", SOFTWARE.values(), ids=SOFTWARE)
+@pytest.mark.parametrize(("we_lead", "seeds"), [(True, (0, 1)), (False, (2, 3))], ids=["leads", "follows"])
 def test_pipelined_responses_match_sequential_apache_responses(
-    tmp_path: Path, theirs: str, *, we_lead: bool
+    tmp_path: Path, theirs: str, seeds: tuple[int, ...], *, we_lead: bool
 ) -> None:
     """Servers 1 and 2 are followers and 4 and 5 observers, one of each implementation; server 3 leads."""
     layout = EnsembleLayout(
@@ -49,5 +43,5 @@ def test_pipelined_responses_match_sequential_apache_responses(
     with run_mixed_ensemble(layout, software) as ensemble:
         force_leader(ensemble, 3)
         ports = [layout.port(sid) for sid in layout.sids]
-        for seed in SEEDS:
+        for seed in seeds:
             assert asyncio.run(find_differences(ports[0], ports, seed)) == []

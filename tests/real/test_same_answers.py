@@ -211,15 +211,11 @@ class Client:
         return [*frames, b""]
 
 
-@pytest.mark.parametrize("release", ["3.8.0", "3.9.5"])
+@pytest.mark.parametrize("release", sorted(installed().keys() & {"3.8.0", "3.9.5"}))
 def test_random_requests_get_same_responses(tmp_path: Path, release: str) -> None:
-    if release not in installed():
-        pytest.skip(f"ZooKeeper {release} is not there; see tests/real/ensemble.py")
-    real = Ensemble(tmp_path / "real", 1, jars=installed()[release])
-    ours = Ensemble(tmp_path / "ours", 1)
-    for server in (real, ours):
-        with (server.folder / "s1" / "zoo.cfg").open("a") as file:
-            file.write("maxSessionTimeout=600000\n")  # no session may expire during the test
+    settings = ["maxSessionTimeout=600000", "forceSync=no"]  # no session may expire during the test
+    real = Ensemble(tmp_path / "real", 1, jars=installed()[release], extra_settings=settings)
+    ours = Ensemble(tmp_path / "ours", 1, extra_settings=settings)
     process = subprocess.Popen(
         [sys.executable, "-m", "zabcheck", "server", "zoo.cfg", "--release", release], cwd=ours.folder / "s1"
     )

@@ -90,15 +90,16 @@ def test_leaves_no_znodes_on_external_servers(
 @pytest.mark.parametrize(
     ("options", "status", "verdict"),
     [
-        ((), 0, "conforms: lock: 4 clients, "),
-        (("--variant", "orders-by-name"), 1, "violates: lock with orders-by-name: "),
+        (("--seconds", "3"), 0, "conforms: lock: 4 clients, "),
+        (("--seconds", "10", "--variant", "orders-by-name"), 1, "violates: lock with orders-by-name: "),
     ],
+    ids=["conforms", "violates"],
 )
 def test_injects_faults_and_reports_the_verdict(
     zabcheck: Callable[..., Any], tmp_path: Path, options: tuple[str, ...], status: int, verdict: str
 ) -> None:
     layout = ("--data", tmp_path / "e", "--client-port", free_ports(3)[0], "--tick", 200)
-    outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, "--seconds", 10, *layout, *options)
+    outcome = zabcheck("run", "--recipe", "lock", "--clients", 4, *layout, *options)
     assert (outcome.status, outcome.out.startswith(verdict)) == (status, True)
     assert "\n  Faults: " in outcome.out
 

@@ -67,13 +67,14 @@ class Writer(threading.Thread):
         self.done += 1
 
 
-def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path) -> None:
+@pytest.mark.parametrize("kills", [3, 8])
+def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path, kills: int) -> None:
     server = ServerProcess(tmp_path, snapCount=100, maxClientCnxns=0).start()
     writers = [Writer(server, f"w{number}") for number in range(3)]
     for writer in writers:
         writer.start()
     rng = random.Random(5)
-    for _ in range(8):
+    for _ in range(kills):
         goal = max(writer.done for writer in writers) + rng.randrange(10, 60)
         wait_until(
             lambda goal=goal: all(writer.done >= goal for writer in writers), "all clients have written"
