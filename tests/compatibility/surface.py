@@ -19,11 +19,11 @@ from tests.compatibility import (
     model_surface,
     python_surface,
 )
+from zabcheck.model.zookeeper.catalog.revisions import LATEST_REVISION
 
 HERE = Path(__file__).parent
 HEADER = """\
 # The public surface of zabcheck; see docs/reference/compatibility.md. Never remove or change an entry.
-# The default of `revision` is the one exception: it follows the model, whose corrections it selects.
 # To record additions: make rewrite
 # Parameters are written position:name=default. A flag that ends in = takes a value.
 """
@@ -35,7 +35,13 @@ def collect(pinned):
             shutil.copytree(HERE / inputs, folder, dirs_exist_ok=True)
         commands = merge(command_surface.collect(), apache_surface.collect(), explorer_surface.collect())
         models = [model["name"] for model in json.loads(Path("models.json").read_bytes())]
-    return merge(commands.items(), model_surface.collect(models), python_surface.collect(pinned))
+    surface = merge(commands.items(), model_surface.collect(models), python_surface.collect(pinned))
+    # This default follows the model, whose corrections it selects.
+    latest = re.compile(rf"\brevision={LATEST_REVISION}$")
+    return {
+        subject: {latest.sub("revision=latest", each) for each in entries}
+        for subject, entries in surface.items()
+    }
 
 
 def merge(*sources):
