@@ -24,7 +24,7 @@ HARMFUL = [
     *(("zookeeper", mutant.name) for mutant in MUTANTS if mutant.caught_by),
 ]
 
-# Pairs of a `zab` variant and a property that zab/test_variants.py checks with explicit bounds only.
+# Pairs of a `zab` variant and a property that fail only with explicit bounds.
 NEED_OTHER_BOUNDS = {
     # The known counterexample uses two servers and more faults; PublishedAgreement needs three servers.
     ("sync-skips-committed", "InitialHistoryIntegrity"),
@@ -34,12 +34,14 @@ NEED_OTHER_BOUNDS = {
     ("promise-unrecorded", "JoinsDuringBroadcast"),
 }
 
-ZAB_PAIRS = [
-    (variant.name, name)
+# One `zab` variant for each property. zab/test_variants.py checks every pair, with explicit bounds.
+ZAB_VARIANT_BY_PROPERTY = {
+    name: variant.name
     for variant in shipped("zab").variants.values()
     for name in variant.caught_by
     if (variant.name, name) not in NEED_OTHER_BOUNDS
-]
+}
+ZAB_PAIRS = [(variant, name) for name, variant in ZAB_VARIANT_BY_PROPERTY.items()]
 
 
 def test_each_variant_is_either_caught_or_harmless_or_a_switch() -> None:
@@ -77,10 +79,13 @@ def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str, go
 @needs_core
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "variant"), HARMLESS)
-def test_harmless_variant_is_safe_within_the_bounds_that_it_states(name, variant):
+@pytest.mark.parametrize("lowered", ["--crashes 0", ""], ids=["no crash", "all faults"])
+def test_harmless_variant_is_safe_within_the_bounds_that_it_states(name, variant, lowered):
     bounds = shipped(name).variants[variant].harmless.partition("was checked with ")[2]
     assert "--crashes 2 --timeouts 1" in bounds
-    assert main(["check", name, "--variant", variant, "--no-liveness", *bounds.split()]) == 0
+    assert (
+        main(["check", name, "--variant", variant, "--no-liveness", *bounds.split(), *lowered.split()]) == 0
+    )
 
 
 @needs_core

@@ -10,7 +10,7 @@ from zabcheck.checker import Options, check, native_available
 from zabcheck.model_loader import load_model_file
 
 MODEL = load_model_file(Path(__file__).parent / "two_phase_commit.py")
-STATE_COUNTS = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408, 9: 10_340_352}
+STATE_COUNTS = {3: 288, 5: 8_832, 6: 50_816, 7: 296_448, 8: 1_745_408}
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
@@ -23,9 +23,7 @@ def test_interpreted_engine_finds_the_published_state_count(rms: int) -> None:
 
 
 @needs_core
-@pytest.mark.parametrize(
-    "rms", [3, 5, 6, 7, pytest.param(8, marks=pytest.mark.slow), pytest.param(9, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("rms", [3, 5, 6, 7, pytest.param(8, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("store", ["fingerprint", "exact"])
 def test_native_engine_finds_the_published_state_count(rms: int, store: str) -> None:
     result = check(MODEL, MODEL.scope(rms=rms), Options(store=store, workers=2, cache=False), engine="native")

@@ -28,11 +28,13 @@ def solve_with_cvc5(text: str) -> str:
     return output.strip()
 
 
-def test_cvc5_refutes_no_obligation_and_confirms_over_90_percent(capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize("stride", [13, 1], ids=["sample", "all"])
+def test_cvc5_refutes_no_obligation_and_confirms_over_90_percent(
+    stride: int, capsys: pytest.CaptureFixture[str]
+) -> None:
     encoder = Z3Encoder(THEORY)
-    answers = Counter(
-        solve_with_cvc5(format_script(encoder, obligation)) for obligation in generate_obligations(THEORY)
-    )
+    obligations = list(generate_obligations(THEORY))[::stride]
+    answers = Counter(solve_with_cvc5(format_script(encoder, obligation)) for obligation in obligations)
     with capsys.disabled():
         print(f"\ncvc5 confirms {answers['unsat']} of {answers.total()} obligations")  # noqa: T201 - the count is wanted
     assert answers["sat"] == 0

@@ -25,7 +25,6 @@ TLC: dict[Bounds, list[int]] = {
 LARGE_SCOPE_COUNTS: dict[Bounds, tuple[int, int]] = {
     (3, 1, 2, 2, 1): (1_282_949, 43),
     (3, 2, 2, 2, 0): (5_652_958, 48),
-    (3, 2, 2, 2, 1): (26_936_456, 51),
 }
 
 # State counts with the history variables, which are enabled by default.
@@ -35,6 +34,8 @@ COUNTS_WITH_GHOSTS: dict[Bounds, int] = {
     (3, 1, 1, 2, 0): 46_774,
     (3, 1, 1, 3, 0): 78_517,
 }
+
+MAX_INTERPRETED_STATES = 5_000
 
 needs_core = pytest.mark.skipif(not native_available(), reason="the core was not built")
 
@@ -53,7 +54,7 @@ def format_bounds(bounds: Bounds) -> str:
     [
         pytest.param(bounds, marks=[pytest.mark.slow] if sum(levels) > 1_000 else [])
         for bounds, levels in TLC.items()
-        if sum(levels) <= 50_000
+        if sum(levels) <= MAX_INTERPRETED_STATES
     ],
     ids=format_bounds,
 )

@@ -15,10 +15,11 @@ THREE_CRASHES = SNAPSHOTS | {"grain": "fine", "crashes": 3}
 @pytest.mark.parametrize(
     "bounds",
     [
+        THREE_CRASHES | {"crashes": 1},
         THREE_CRASHES,
         SNAPSHOTS | {"start": "divergent", "history": 2, "window": 1, "transactions": 2, "epochs": 3},
     ],
-    ids=["three crashes", "a lag and unequal logs"],
+    ids=["one crash", "three crashes", "a lag and unequal logs"],
 )
 def test_fixed_is_safe_with_snapshot_files(bounds):
     assert check(shipped("failover"), bounds).verdict == "holds"

@@ -1,30 +1,52 @@
 """Each branch of ``protocol/`` is taken by a search of the standard suite, or is listed with a reason."""
 
 import json
+import os
 import runpy
+import signal
+import subprocess
+import sys
 import tomllib
+from itertools import islice
 from pathlib import Path
 
 import pytest
 
 from tests.checker.agreement import needs_core
+from zabcheck.model.zookeeper.presets.suite import SCOPES
 
 LIST = Path(__file__).with_name("untaken_branches.toml")
 SCRIPT = Path(__file__).parents[3] / "benchmarks/_suite_coverage.py"
 
 
+def measure_first_scopes(count, environment):
+    """Return the script's first measurements, and stop it and the search that it has forked."""
+    command = [sys.executable, SCRIPT]
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, process_group=0) as process:
+        try:
+            scopes = [json.loads(line) for line in islice(process.stdout, count)]
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+    assert len(scopes) == count
+    return scopes
+
+
 @needs_core
 @pytest.mark.slow
-def test_exactly_the_listed_branches_are_untaken():
+@pytest.mark.parametrize("count", [1, len(SCOPES)], ids=["first scope", "all scopes"])
+def test_exactly_the_listed_branches_are_untaken(count):
     pytest.importorskip("coverage")
     groups = tomllib.loads(LIST.read_text(encoding="utf-8"))["group"]
     listed = [name for group in groups for name in group["branches"]]
     assert all(group["reason"] and group["branches"] for group in groups)
     assert len(listed) == len(set(listed))
     script = runpy.run_path(str(SCRIPT))
-    is_taken = dict(script["list_branches"](script["measure_suite"]()))
+    scopes = measure_first_scopes(count, script["make_environment"](script["PACKAGE"]))
+    is_taken = dict(script["list_branches"](scopes))
+    assert any(is_taken.values())
+    untaken = [name for name, taken in is_taken.items() if not taken] if count == len(SCOPES) else []
     changes = {
-        "add, with a reason": [name for name, taken in is_taken.items() if not taken and name not in listed],
+        "add, with a reason": [name for name in untaken if name not in listed],
         "remove, as taken": [name for name in listed if is_taken.get(name)],
         "remove, as gone": [name for name in listed if name not in is_taken],
     }
