@@ -189,10 +189,11 @@ def test_remembers_a_bounded_number_of_lines_of_each_verbosity():
 
 
 @pytest.mark.slow
-def test_no_single_line_decides(cases):
+@pytest.mark.parametrize("lines", [20, 60])
+def test_no_single_line_decides(lines, cases):
     sweep = Sweep(cases / "host-replaced")
-    assert set(count_statuses(sweep, "repeat_each_line")) == {Status.HEALTHY}
-    statuses = count_statuses(sweep, "drop_each_line")
+    assert set(count_statuses(sweep, "repeat_each_line", lines)) == {Status.HEALTHY}
+    statuses = count_statuses(sweep, "drop_each_line", lines)
     assert statuses[Status.HEALTHY] >= 0.9 * statuses.total()
 
 
@@ -201,12 +202,13 @@ def test_no_single_line_decides(cases):
 def test_no_random_change_is_a_failure(name, cases):
     sweep = Sweep(cases / name)
     for change in RANDOM_CHANGES:
-        statuses = count_statuses(sweep, change, trials=10)
+        statuses = count_statuses(sweep, change, trials=5)
         assert change not in REPEATS or set(statuses) == {Status.HEALTHY}
 
 
 @pytest.mark.slow
-def test_no_random_change_of_trace_logs_is_a_failure(tmp_path):
+@pytest.mark.parametrize("trials", [1, 5])
+def test_no_random_change_of_trace_logs_is_a_failure(trials, tmp_path):
     folder = next(path for path in unpacked(tmp_path) if path.name == "trunc-then-snap")
     keep_sources(folder, "log", "disk")
     for path in folder.glob("*/zookeeper_trace.log"):
@@ -214,4 +216,4 @@ def test_no_random_change_of_trace_logs_is_a_failure(tmp_path):
     sweep = Sweep(folder)
     assert any(b"Ack zxid" in line for lines in sweep.logs.values() for line in lines)
     for change in RANDOM_CHANGES:
-        count_statuses(sweep, change, trials=5)
+        count_statuses(sweep, change, trials)

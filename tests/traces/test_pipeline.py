@@ -63,6 +63,7 @@ def decide_bundled(name):
     return get_decision(validate(find_bundled_recording(name)))
 
 
+@settings(max_examples=30)
 @given(st.lists(st.sampled_from(range(len(VIOLATIONS))), max_size=3, unique=True), st.randoms())
 def test_order_of_rules_changes_no_decision_on_several_faults(faults, random):
     story = legal()

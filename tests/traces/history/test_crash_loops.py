@@ -63,7 +63,8 @@ def test_follower_with_a_full_disk_is_unavailable():
 
 
 @pytest.mark.slow
-def test_recording_may_end_at_any_line_of_the_loop(tmp_path):
+@pytest.mark.parametrize("stride", [91, 13])
+def test_recording_may_end_at_any_line_of_the_loop(stride, tmp_path):
     with tarfile.open(ARCHIVE) as archive:
         archive.extractall(
             tmp_path, [each for each in archive if "version-2" not in each.name], filter="data"
@@ -71,7 +72,7 @@ def test_recording_may_end_at_any_line_of_the_loop(tmp_path):
     path = tmp_path / "recording" / "s1" / "zookeeper.log"
     entries = read_entries(path)
     second_crash = [index for index, entry in enumerate(entries) if b"Severe unrecoverable" in entry][1]
-    for end in range(second_crash + 1, len(entries), 13):
+    for end in range(second_crash + 1, len(entries), stride):
         path.write_bytes(b"".join(entries[:end]))
         assert validate(tmp_path).incident.out == (1,), end
 

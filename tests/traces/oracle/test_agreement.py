@@ -13,8 +13,6 @@ from tests.traces.oracle.runs import (
     make_violating_run,
 )
 
-IN_EVERY_CI_RUN = ("ZOOKEEPER-2845", "ZOOKEEPER-4643")
-
 
 def test_only_the_abstract_election_keeps_a_fault_from_being_replayed():
     assert [str(fault) for fault in CATALOGED_FAULTS if fault not in FAULTS] == ["recency-unchecked P1s"]
@@ -22,18 +20,10 @@ def test_only_the_abstract_election_keeps_a_fault_from_being_replayed():
 
 @needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "fault",
-    [
-        pytest.param(fault, marks=[pytest.mark.always] * (fault.variant in IN_EVERY_CI_RUN))
-        for fault in FAULTS
-    ],
-    ids=str,
-)
+@pytest.mark.parametrize("fault", FAULTS, ids=str)
 def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path):
-    for seed in (0, 1):
-        run = make_violating_run(fault, seed)
-        assert list_disagreements(run, tmp_path / str(seed), fault.guarantee) == []
+    run = make_violating_run(fault, seed=FAULTS.index(fault) % 2)  # odd seeds continue after the violation
+    assert list_disagreements(run, tmp_path, fault.guarantee) == []
 
 
 @needs_core

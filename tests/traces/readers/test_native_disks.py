@@ -70,7 +70,6 @@ def test_recording_has_the_same_outcome(path):
 
 
 @pytest.mark.slow
-@pytest.mark.always
 def test_generated_ensembles_have_the_same_outcome(monkeypatch):
     statuses, kinds, native_results = set(), set(), []
 

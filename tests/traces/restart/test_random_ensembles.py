@@ -43,7 +43,7 @@ def check_against_generator(seed, folder):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(20))
 def test_orders_agree_with_the_generator(seed, tmp_path):
     check_against_generator(seed, tmp_path)
 

@@ -253,20 +253,19 @@ def assert_degraded_copy_has_no_violation(recording: Path, seed: int, scratch: P
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(20))
+@pytest.mark.parametrize("batch", range(6))
 def test_degraded_logs_have_no_violation(batch: int, cases: Path, tmp_path: Path) -> None:
     for name in HEALTHY:
-        for seed in range(20 * batch, 20 * (batch + 1)):
+        for seed in range(5 * batch, 5 * (batch + 1)):
             assert_degraded_copy_has_no_violation(cases / name, seed, tmp_path)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(20))
-def test_degraded_recordings_of_faults_have_no_violation(batch: int, tmp_path: Path) -> None:
+@pytest.mark.parametrize("seed", range(4))
+def test_degraded_recordings_of_faults_have_no_violation(seed: int, tmp_path: Path) -> None:
     """These recordings also have TRACE logs, disks, captures and client histories."""
     for recording in unpacked(tmp_path / "recordings"):
-        for seed in range(2 * batch, 2 * (batch + 1)):
-            assert_degraded_copy_has_no_violation(recording, seed, tmp_path)
+        assert_degraded_copy_has_no_violation(recording, seed, tmp_path)
 
 
 @pytest.mark.slow

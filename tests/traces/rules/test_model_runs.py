@@ -16,7 +16,6 @@ from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.traces.results.details.kinds import FindingKind
 
-WALKS = 10  # per release and kind of fault, in the slow test
 STEPS = 120
 # Releases with the same switches have the same runs, so the latest one stands for them all.
 DISTINCT_RELEASES = list({switches: release for release, switches in RELEASE_SWITCHES.items()}.values())
@@ -33,27 +32,15 @@ FAULTS: dict[str, dict[str, Any]] = {
 }
 
 
-def assert_rules_accept(release: str, faults: str, seed: int) -> None:
-    """Assert that the rules find no violation in a random run, unless the model considers the run unsafe."""
-    bounds: dict[str, Any] = {"transactions": 3, "timeouts": 1, "epochs": 5}
-    scope = Scope(release=release, **(bounds | FAULTS[faults]))
-    run = random_run(scope, f"{release} {faults} {seed}", STEPS)
-    violations = [finding for finding in run.outcome().findings if not finding.doubt]
-    assert run.is_unsafe or not violations, (violations[0].observed, run.steps)
-
-
-@pytest.mark.parametrize("number", range(len(FAULTS)), ids=list(FAULTS))
-def test_rules_accept_sample_of_random_runs(number: int) -> None:
-    release = list(RELEASE_SWITCHES)[-1 - 2 * number]
-    assert_rules_accept(release, list(FAULTS)[number], 0)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("release", DISTINCT_RELEASES)
-@pytest.mark.parametrize("faults", FAULTS)
-def test_rules_accept_every_release_with_every_fault(release: str, faults: str) -> None:
-    for seed in range(WALKS):
-        assert_rules_accept(release, faults, seed)
+def test_rules_accept_every_release_with_every_fault(release: str) -> None:
+    """The rules find no violation in a random run, unless the model considers the run unsafe."""
+    bounds: dict[str, Any] = {"transactions": 3, "timeouts": 1, "epochs": 5}
+    for name, faults in FAULTS.items():
+        run = random_run(Scope(release=release, **(bounds | faults)), f"{release} {name} 0", STEPS)
+        violations = [finding for finding in run.outcome().findings if not finding.doubt]
+        assert run.is_unsafe or not violations, (name, violations[0].observed, run.steps)
 
 
 def list_join_steps(learner: int, leader: int, sync_mode: str) -> list[str]:

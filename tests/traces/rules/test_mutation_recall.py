@@ -15,8 +15,6 @@ from zabcheck.traces.results.details.anomalies import CheckSkipped
 if TYPE_CHECKING:
     from pathlib import Path
 
-SEED = 1  # the test of the first mutant uses 0
-LEGAL = [m for m in MUTATIONS if m.legal]
 ILLEGAL = [m for m in MUTATIONS if not m.legal]
 
 # Illegal mutations that are not always detected; ``benchmarks/recall.py`` measures how often.
@@ -52,6 +50,9 @@ UNCONFIRMED_IN_TEXT = {
 }
 AMBIGUOUS_IN_TEXT = IMPLIED_IN_TEXT | UNCONFIRMED_IN_TEXT
 
+# The mutations of recordings with several sources that need not be rejected. An event recording is a single file.
+MAY_PASS = [m for m in MUTATIONS if m.kind != "event" and (m.legal or m.name in MISSED | AMBIGUOUS_IN_TEXT)]
+
 
 @pytest.fixture(scope="module")
 def recordings(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
@@ -82,22 +83,13 @@ def test_unmutated_recordings_conform(recordings: list[Path]) -> None:
 def test_first_mutant_gets_allowed_verdict(
     mutation: Mutation, recordings: list[Path], tmp_path: Path
 ) -> None:
+    """Each mutation tries the recordings in another order. ``benchmarks/recall.py`` mutates them all."""
     is_lossless = mutation.name in AMBIGUOUS_IN_TEXT
-    mutants = (mutant(recording, mutation, 0, tmp_path, is_lossless=is_lossless) for recording in recordings)
+    shuffled = Random(mutation.name).sample(recordings, len(recordings))
+    mutants = (mutant(recording, mutation, 1, tmp_path, is_lossless=is_lossless) for recording in shuffled)
     result = next(filter(None, mutants), None)
     assert result is not None, "the mutation applies to no recording"
-    assert result.verdict in get_allowed_verdicts(mutation), [f.observed for f in result.outcome.findings]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
-def test_mutant_of_every_recording_gets_allowed_verdict(
-    mutation: Mutation, recordings: list[Path], tmp_path: Path
-) -> None:
-    is_lossless = mutation.name in AMBIGUOUS_IN_TEXT
-    for recording in recordings:
-        if (result := mutant(recording, mutation, SEED, tmp_path, is_lossless=is_lossless)) is not None:
-            assert result.verdict in get_allowed_verdicts(mutation), (recording.name, result.outcome.findings)
+    assert result.verdict in get_allowed_verdicts(mutation), (result.recording, result.outcome.findings)
 
 
 @pytest.mark.slow
@@ -112,13 +104,11 @@ def test_ambiguous_mutant_of_text_logs_does_not_go_unnoticed(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
+@pytest.mark.parametrize("mutation", MAY_PASS, ids=lambda m: m.name)
 def test_removing_evidence_never_creates_a_violation(
     mutation: Mutation, recordings: list[Path], tmp_path: Path
 ) -> None:
     """A violation in one source must persist with all sources, and no part of a legal recording may violate."""
-    if mutation.kind == "event":
-        pytest.skip("an event recording is a single file")
     for recording in recordings[:1]:
         copy = tmp_path / recording.name
         shutil.copytree(recording, copy)

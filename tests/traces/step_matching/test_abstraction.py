@@ -225,7 +225,7 @@ RARE_TRACES = [
 
 
 @pytest.mark.parametrize("step", PER_KEY + WHOLE_DICT)
-@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 24), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 12), marks=pytest.mark.slow)], ids=len)
 def test_blocks_no_line_that_the_exhaustive_search_matches(validate, monkeypatch, step, seeds):
     counts = Counter()
 

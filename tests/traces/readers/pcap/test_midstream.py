@@ -106,9 +106,10 @@ def test_detects_a_skipped_packet(tmp_path, kind, name):
 
 
 @pytest.mark.slow
-def test_late_start_of_a_real_capture_adds_no_finding_and_keeps_the_lost_write(tmp_path):
+@pytest.mark.parametrize("stride", [72, 9])
+def test_late_start_of_a_real_capture_adds_no_finding_and_keeps_the_lost_write(stride, tmp_path):
     expected = {(name, EPOCH + 3) for name in ("CommitSupport", "LeaderLogCompleteness", "P1s")}
-    for start in range(0, len(DEMO_FRAMES), 9):
+    for start in range(0, len(DEMO_FRAMES), stride):
         outcome = validate_demo(tmp_path, DEMO_FRAMES[start:], demo="lost-write")
         assert {(finding.property, finding.zxid) for finding in outcome.findings} <= expected, start
         # Frame 229 has the ACK that the leader later miscounts.
