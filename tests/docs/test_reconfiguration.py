@@ -1,0 +1,24 @@
+"""The reconfiguration guide's command gives the verdict that the guide states for each kind of change."""
+
+import json
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from tests.docs.test_commands import PAGES, list_commands
+from zabcheck.cli.main import main
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.always
+@pytest.mark.parametrize(
+    ("change", "violated"), [("remove", []), ("role", []), ("weight", []), ("add", ["Recovery"])]
+)
+def test_the_guides_command_gives_the_stated_verdict(change, violated, capsys):
+    commands = list_commands(PAGES["docs/guides/reconfiguration.md"])
+    (command,) = (command for command, _ in commands if command.endswith("--change remove"))
+    status = main([*command.split()[1:-1], change, "--json", "-"])
+    verdicts = json.loads(capsys.readouterr().out)["properties"]
+    assert status == (1 if violated else 0)
+    assert [name for name, verdict in verdicts.items() if verdict == "violated"] == violated
