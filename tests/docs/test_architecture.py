@@ -1,4 +1,4 @@
-"""The architecture page names only definitions and folders that exist."""
+"""The contributor's pages name only definitions and folders that exist."""
 
 import re
 from pathlib import Path
@@ -24,8 +24,7 @@ def test_every_folder_is_in_the_table() -> None:
 
 
 def test_every_path_exists() -> None:
-    paths = re.findall(
-        r"`((?:model|checker|traces|reports|implementation|src|tests)/[\w/.]*)`", PAGE.read_text("utf-8")
-    )
+    text = "".join(page.read_text("utf-8") for page in (PAGE, PAGE.with_name("changes.md")))
+    paths = re.findall(r"`((?:model|checker|traces|reports|implementation|src|tests)/[\w/.]*)`", text)
     assert len(paths) > 20
     assert [path for path in paths if not (PAGE.parents[2] / path).exists()] == []

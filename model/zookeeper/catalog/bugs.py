@@ -1,7 +1,6 @@
 """The catalog of ZooKeeper's known bugs and of mutants. Variants, release switches and listings derive from it.
 
-To add a bug, add a switch to `switches.Switches`, read it in a handler, and add a row to `protocol_bugs` or
-`reconfig_bugs`. A bug without a switch goes in `unmodeled_bugs`.
+docs/development/changes.md has the steps to add a bug.
 """
 
 from __future__ import annotations
