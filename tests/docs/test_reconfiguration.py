@@ -13,12 +13,11 @@ from zabcheck.cli.main import main
 @pytest.mark.slow
 @pytest.mark.always
 @pytest.mark.parametrize(
-    ("change", "violated"), [("remove", []), ("role", []), ("weight", []), ("add", ["Recovery"])]
+    ("change", "status", "recovery"),
+    [("remove", 0, "holds"), ("role", 0, "holds"), ("weight", 0, "holds"), ("add", 1, "violated")],
 )
-def test_the_guides_command_gives_the_stated_verdict(change, violated, capsys):
+def test_the_guides_command_gives_the_stated_verdict(change, status, recovery, capsys):
     commands = list_commands(PAGES["docs/guides/reconfiguration.md"])
     (command,) = (command for command, _ in commands if command.endswith("--change remove"))
-    status = main([*command.split()[1:-1], change, "--json", "-"])
-    verdicts = json.loads(capsys.readouterr().out)["properties"]
-    assert status == (1 if violated else 0)
-    assert [name for name, verdict in verdicts.items() if verdict == "violated"] == violated
+    assert main([*command.split()[1:-1], change, "--json", "-"]) == status
+    assert json.loads(capsys.readouterr().out)["properties"]["Recovery"] == recovery
