@@ -112,20 +112,20 @@ def test_moving_files_aside_restores_the_complete_tree(damage, ensemble):
     ensemble.assert_trees_complete()
 
 
-def leave_one_server_behind(ensemble):
+@pytest.fixture(params=[3, 50], ids="{} writes behind".format)
+def lagging(request, ensemble):
     """Kill a follower, write without it, and return its id.
 
-    It misses several snapshots, so that it later gets SNAP. After a DIFF, a leader that needs it for a quorum often
-    waits for initLimit (ZOOKEEPER-4685).
+    A few missed writes later need a DIFF, after which a leader that needs the follower for a quorum often waits for
+    initLimit (ZOOKEEPER-4685). Many span several snapshots, and need a SNAP.
     """
-    lagging = ensemble.start_and_fill()
-    ensemble.kill(lagging)
-    ensemble.write(50)
-    return lagging
+    sid = ensemble.start_and_fill()
+    ensemble.kill(sid)
+    ensemble.write(request.param)
+    return sid
 
 
-def test_advised_start_order_keeps_the_only_copy(ensemble):
-    lagging = leave_one_server_behind(ensemble)
+def test_advised_start_order_keeps_the_only_copy(ensemble, lagging):
     wiped, damaged = sorted(ensemble.processes)
     ensemble.kill(wiped)
     ensemble.kill(damaged)
@@ -143,8 +143,7 @@ def test_advised_start_order_keeps_the_only_copy(ensemble):
     ensemble.assert_trees_complete()
 
 
-def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble):
-    lagging = leave_one_server_behind(ensemble)
+def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble, lagging):
     damaged = list(ensemble.processes)
     for sid in damaged:
         ensemble.kill(sid)

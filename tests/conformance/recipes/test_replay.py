@@ -67,9 +67,8 @@ def test_counter_overflow_cannot_be_replayed(golden) -> None:
 def test_reproduces_stuck_client(name: str, flaw: str, software: str, tmp_path: Path, monkeypatch) -> None:
     if software != "ours" and not is_installed():
         pytest.skip("ZooKeeper is not installed")
-    monkeypatch.setattr(
-        "zabcheck.conformance.recipes.replay.STUCK_SECONDS", 2.0
-    )  # a reply takes milliseconds
+    # A reply takes milliseconds.
+    monkeypatch.setattr("zabcheck.conformance.recipes.replay.STUCK_SECONDS", 2.0)
     run = find_counterexample(name, flaw)
     ensemble = ensemble_of(
         tmp_path, count_required_servers(run), None if software == "ours" else str(JARS[0].parent)
