@@ -7,6 +7,7 @@ from pathlib import Path
 import msgspec
 
 import zabcheck
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 MUTANTS_FILE = Path(__file__).with_name("mutants.toml")
 SOURCE = Path(zabcheck.__file__).with_name("implementation")
@@ -39,3 +40,11 @@ def apply_mutant(edits):
         return get_code(loader, name)
 
     SourceFileLoader.get_code = get_edited_code
+
+
+def find_first_failure(edits, seeds):
+    """Apply a mutant to this process, and return the first failure of a run, or ``None``."""
+    apply_mutant(edits)
+    from tests.simulation.campaign import try_seed  # noqa: PLC0415 - it imports the server
+
+    return next((failure for seed in seeds for failure in try_seed(seed, FIXED).failures), None)

@@ -1,9 +1,11 @@
 """The simulation catches each mutant of the server."""
 
+import multiprocessing
+from concurrent.futures import ProcessPoolExecutor
+
 import pytest
 
-from tests.simulation.mutants import MUTANTS_FILE, edit_sources, read_mutants
-from tests.simulation.test_runs import simulate
+from tests.simulation.mutants import MUTANTS_FILE, edit_sources, find_first_failure, read_mutants
 
 MUTANTS = read_mutants()
 
@@ -17,10 +19,8 @@ def test_every_mutant_still_applies():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MUTANTS)
-def test_mutant_is_caught(name, tmp_path):
-    result = simulate(
-        "--mutant", name, "--seed", 0, "--runs", 500, "--jobs", 1, "--no-shrink", "--output", tmp_path
-    )
-    assert (result.returncode, result.stderr) == (1, ""), result.stdout
-    assert "FAILED: " in result.stdout
-    assert "the simulation raised an exception" not in result.stdout
+def test_mutant_is_caught(name):
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+        failure = pool.submit(find_first_failure, MUTANTS[name], range(500)).result()
+    assert failure is not None
+    assert "the simulation raised an exception" not in failure

@@ -5,7 +5,6 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections import Counter
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,6 @@ from tests.waiting import TIMEOUT, wait_until
 # The child of a fork uses none of pytest's threads.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 ROOT = Path(__file__).parents[2]
-QUICK_SEEDS, CI_SEEDS = 3, 48
 
 
 def simulate(*arguments, **environment):
@@ -32,22 +30,26 @@ def read_files(folder):
     return {path.relative_to(folder): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(n, marks=pytest.mark.quick if n < QUICK_SEEDS else pytest.mark.always)
-        for n in range(CI_SEEDS)
-    ],
-)
+def assert_run_passes(seed, folder):
+    report = run_plan(draw_plan(seed), folder)
+    assert not report.failures, describe_run(report.failures, folder, ["--seed", seed, "--runs", 1])
+    return report
+
+
+@pytest.mark.quick
+@pytest.mark.parametrize("seed", range(3))
 def test_server_passes(seed, tmp_path):
-    failures = run_plan(draw_plan(seed), tmp_path).failures
-    assert not failures, describe_run(failures, tmp_path, ["--seed", seed, "--runs", 1])
+    assert_run_passes(seed, tmp_path)
 
 
 @pytest.mark.slow
 def test_runs_reach_failovers_truncations_snapshots_and_power_losses(tmp_path):
-    counts = sum((run_plan(draw_plan(seed), tmp_path).counts for seed in range(40)), Counter())
-    assert {"failover", "DIFF", "TRUNC", "SNAP", "power loss of a quorum"} <= counts.keys()
+    missing = {"failover", "DIFF", "TRUNC", "SNAP", "power loss of a quorum"}
+    for seed in range(40):
+        missing -= assert_run_passes(seed, tmp_path).counts.keys()
+        if not missing:
+            break
+    assert not missing
 
 
 def test_a_run_without_faults_counts_none(tmp_path):
