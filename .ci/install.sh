@@ -25,6 +25,7 @@ install_optional_tools() {
         groups+=("default-jdk-headless zookeeper libcurator-recipes-java libzookeeper-mt-dev")
     command -v chromium >/dev/null || groups+=(chromium)
     [ -x /usr/sbin/sshd ] || groups+=(openssh-server)
+    { command -v ip && command -v nft; } >/dev/null || groups+=("iproute2 nftables")
     command -v mpirun >/dev/null || groups+=(openmpi-bin)
     [ ${#groups[@]} -gt 0 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
     apt-get update -qq || true
