@@ -26,7 +26,8 @@ def test_fixed_is_safe_with_snapshot_files(bounds):
 
 
 def test_revision_2_applies_a_discarded_proposal_after_a_snap_below_its_snapshot():
-    result = check(shipped("failover"), THREE_CRASHES | {"revision": 2}, Options(properties=("MemDisk",)))
+    bounds = THREE_CRASHES | {"grain": "coarse", "revision": 2}
+    result = check(shipped("failover"), bounds, Options(properties=("MemDisk",)))
     assert result.verdict == "violated"
 
 
