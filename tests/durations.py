@@ -46,8 +46,8 @@ def write_durations(root, durations):
 
 
 def read_clock(item):
-    """Return CPU seconds, finished subprocesses included; for server tests, which mostly wait, wall-clock seconds."""
-    if item.get_closest_marker("servers"):
+    """Return CPU seconds, finished subprocesses included; wall-clock seconds if servers or a browser do the work."""
+    if item.get_closest_marker("servers") or item.get_closest_marker("browser"):
         return time.monotonic()
     times = os.times()
     return time.process_time() + times.children_user + times.children_system

@@ -71,6 +71,7 @@ def await_roles():
 
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
+@pytest.mark.always  # has no small case
 def test_the_tutorial_checks_replays_and_gates():
     ran = set()
     for command, shown in takewhile(lambda step: not step[0].startswith("zabcheck run"), walk_page(TUTORIAL)):

@@ -21,6 +21,7 @@ BLOCKS = [
 EXAMPLES = {text.split()[1]: text for text in BLOCKS}
 WORKFLOW, GITLAB, HOOK = ".github/workflows/zabcheck.yml", ".gitlab-ci.yml", ".pre-commit-config.yaml"
 PYTEST_FILES = ("test_checks.py", "test_random_runs.py")
+INSTALLS = pytest.mark.always  # a test that installs zabcheck has no small case
 
 APPLICATION = {
     "zabcheck.toml": '[[check]]\nmodel = "shop/checks/printer.py"\nlosses = 0\nexpiries = 0\nexpect = "holds"\n',
@@ -143,7 +144,7 @@ def test_the_pytest_examples_pass(project):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["", "9.9"])
+@pytest.mark.parametrize("version", [pytest.param("", marks=INSTALLS), "9.9"])
 def test_the_action_checks_kazoo_code(application, server, version):
     steps = yaml.safe_load(EXAMPLES[WORKFLOW])["jobs"]["gate"]["steps"]
     (inputs,) = (step["with"] for step in steps if step.get("id") == "gate")
@@ -157,7 +158,7 @@ def test_the_action_checks_kazoo_code(application, server, version):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", [GITLAB, "Jenkinsfile"])
+@pytest.mark.parametrize("name", [pytest.param(GITLAB, marks=INSTALLS), "Jenkinsfile"])
 def test_the_pipeline_commands_check_kazoo_code(application, name):
     text = (application / name).read_text(encoding="utf-8")
     commands = (
@@ -171,6 +172,7 @@ def test_the_pipeline_commands_check_kazoo_code(application, name):
 
 
 @pytest.mark.slow
+@INSTALLS
 def test_the_hook_checks_kazoo_code(application):
     commit_all(application)
     run(sys.executable, "-m", "pre_commit", "install")

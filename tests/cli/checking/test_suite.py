@@ -70,8 +70,9 @@ def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch, rew
         if command == "zabcheck check"
     ]
     assert shown
+    without_options = re.sub(r"  Wrote: .*\n| --no-cache", "", outcome.out)
     for page, output in shown:
-        compare_output(page, "zabcheck check", output, outcome.out, rewrite=rewrite)
+        compare_output(page, "zabcheck check", output, without_options, rewrite=rewrite)
 
 
 @pytest.mark.usefixtures("small_suite")
