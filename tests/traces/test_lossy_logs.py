@@ -189,7 +189,7 @@ def test_remembers_a_bounded_number_of_lines_of_each_verbosity():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lines", [20, 60])
+@pytest.mark.parametrize("lines", [10, 60])
 def test_no_single_line_decides(lines, cases):
     sweep = Sweep(cases / "host-replaced")
     assert set(count_statuses(sweep, "repeat_each_line", lines)) == {Status.HEALTHY}

@@ -70,11 +70,12 @@ def compare_with_brute_force(source):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
-def test_generated_models_agree_with_brute_force(monkeypatch):
+@pytest.mark.parametrize("examples", [12, EXAMPLES], ids=["small", "large"])
+def test_generated_models_agree_with_brute_force(monkeypatch, examples):
     monkeypatch.setitem(sys.modules, MODULE, None)
     outcomes = Counter()
 
-    @settings(max_examples=EXAMPLES, suppress_health_check=list(HealthCheck))
+    @settings(max_examples=examples, suppress_health_check=list(HealthCheck))
     @given(model_sources())
     def compare(source):
         note(source)

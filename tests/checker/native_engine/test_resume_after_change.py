@@ -131,12 +131,13 @@ def safe(s):
 
 
 @pytest.mark.slow
-def test_random_changes_of_external_data_never_change_the_result(tmp_path):
+@pytest.mark.parametrize("seeds", [15, 80], ids=["small", "large"])
+def test_random_changes_of_external_data_never_change_the_result(tmp_path, seeds):
     keys = [(kind, value) for kind in ("view", "effect") for value in range(5)]
     keys += [(kind, name, value) for kind in ("guard", "safe") for name in "ab" for value in range(5)]
     keys += [("write", bit, value) for bit in (0, 1) for value in range(5)]
     resumed = []
-    for seed in range(80):
+    for seed in range(seeds):
         rng, path = random.Random(seed), tmp_path / str(seed)
         RULES.update({key: rng.randrange(5) for key in keys}, order="ab")
         check(model, None, Options(checkpoint=path, limits=Limits(states=rng.randrange(2, 30))))
@@ -148,7 +149,7 @@ def test_random_changes_of_external_data_never_change_the_result(tmp_path):
         assert facts(result) == facts(interpreted(model, None)), seed
         resumed.append(result.notes[0].startswith("resumed"))
         assert resumed[-1] or changes, seed
-    assert min(resumed.count(True), resumed.count(False)) >= 10
+    assert min(resumed.count(True), resumed.count(False)) >= seeds // 8
 
 
 @pytest.mark.parametrize(

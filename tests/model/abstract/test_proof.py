@@ -20,12 +20,14 @@ HARMLESS = [m for m in MUTANTS.values() if not m.refutes]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, 11])
-def test_every_obligation_is_proved(seed: int) -> None:
-    result = prove(THEORY, (), SolverLimits(seed=seed))
+@pytest.mark.parametrize(
+    ("names", "seed", "count"), [(("safety",), 0, 11), ((), 0, 810), ((), 11, 810)], ids=["safety", "0", "11"]
+)
+def test_every_obligation_is_proved(names: tuple[str, ...], seed: int, count: int) -> None:
+    result = prove(THEORY, names, SolverLimits(seed=seed))
     assert [f"{j.stage}/{j.claim}: {j.verdict}" for j in result.judged if j.verdict != "proved"] == []
-    assert (result.verdict, result.counts["proved"]) == ("proved", 810)
-    assert not result.is_subset
+    assert (result.verdict, result.counts["proved"]) == ("proved", count)
+    assert result.is_subset == bool(names)
 
 
 def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:

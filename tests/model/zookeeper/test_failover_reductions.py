@@ -63,13 +63,16 @@ def test_exact_reductions_reach_the_same_servers_and_duplicates_at_least_those(b
 
 
 @pytest.mark.slow
-def test_duplicates_reach_no_further_goal_in_the_default_bounds():
+@pytest.mark.parametrize(
+    ("bounds", "counts"), [(SMALL, (858, 578)), ({}, (3_398_898, 455_272))], ids=["small", "large"]
+)
+def test_duplicates_reach_no_further_goal(bounds, counts):
     exact, duplicates = (
-        check(reduction.build_model(), {"liveness": "off"}, Options(cache=False))
+        check(reduction.build_model(), bounds | {"liveness": "off"}, Options(cache=False))
         for reduction in reductions.ALL
     )
     assert verdicts(duplicates) == verdicts(exact)
-    assert (exact.distinct_states, duplicates.distinct_states) == (3_398_898, 455_272)
+    assert (exact.distinct_states, duplicates.distinct_states) == counts
 
 
 @pytest.mark.parametrize(

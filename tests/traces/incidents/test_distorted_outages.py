@@ -58,9 +58,11 @@ def test_distorted_outage_is_never_healthy(name, recordings):
 
 
 @pytest.mark.slow
-def test_no_other_recording_is_an_outage_that_ends_in_an_election(recordings):
-    others = (folder for folder in recordings.iterdir() if folder.is_dir() and folder.name not in OUTAGES)
-    outages = (folder for folder in others if validate(folder).status is Status.OUTAGE)
+@pytest.mark.parametrize("stride", [12, 1], ids=["small", "large"])
+def test_no_other_recording_is_an_outage_that_ends_in_an_election(recordings, stride):
+    others = sorted(path for path in recordings.iterdir() if path.is_dir() and path.name not in OUTAGES)
+    assert others
+    outages = (folder for folder in others[::stride] if validate(folder).status is Status.OUTAGE)
     assert [folder.name for folder in outages if list(distort(folder, seed=0, trials=1))] == []
 
 

@@ -45,14 +45,17 @@ def test_the_report_fits_a_terminal(name, options, status, ensembles, capsys):
 
 
 @pytest.mark.slow
-def test_seven_different_disks_fit_a_terminal_and_verbose_lists_every_order(tmp_path, capsys):
-    folder = write_ensemble(tmp_path, [Server(), *(Server(zxids(1, count), 1) for count in range(1, 7))])
+@pytest.mark.parametrize(("servers", "orders"), [(5, 10), (7, 35)], ids=["small", "large"])
+def test_different_disks_fit_a_terminal_and_verbose_lists_every_order(tmp_path, capsys, servers, orders):
+    folder = write_ensemble(
+        tmp_path, [Server(), *(Server(zxids(1, count), 1) for count in range(1, servers))]
+    )
     status, text = run(capsys, folder, "--transactions", "0")
     assert (status, len(text.splitlines()) <= 24) == (1, True)
     assert "Action:" in text
     assert "Assumes:" in text
     rows = run(capsys, folder, "--transactions", "0", "--verbose")[1].partition("Action:")[0].splitlines()
-    assert sum(row.startswith(("  ✓", "  !", "  ✗")) for row in rows) == 35
+    assert sum(row.startswith(("  ✓", "  !", "  ✗")) for row in rows) == orders
 
 
 def test_json_has_the_orders_and_the_action_of_the_text(capsys):

@@ -323,9 +323,10 @@ def compare_ambiguous_clocks(seed, model):
     return verdict
 
 
-def test_ambiguous_clocks_agree_with_brute_force():
+@pytest.mark.parametrize("seeds", [60, 250], ids=["small", "large"])
+def test_ambiguous_clocks_agree_with_brute_force(seeds):
     model = load_model(save_model())
-    kinds = Counter(compare_ambiguous_clocks(seed, model) for seed in range(250))
+    kinds = Counter(compare_ambiguous_clocks(seed, model) for seed in range(seeds))
     assert len(kinds) == 5
 
 

@@ -92,12 +92,19 @@ def test_later_releases_have_two_bugs_left_in_the_default_bounds(release: str) -
 
 
 @pytest.mark.slow
-def test_two_crashes_expose_only_open_bugs_in_3_9_4() -> None:
+@pytest.mark.parametrize("grain", ["coarse", "fine"], ids=["small", "large"])
+def test_two_crashes_expose_only_open_bugs_in_3_9_4(grain) -> None:
     open_bug = model.variants["ZOOKEEPER-5094"].caught_by
     others = tuple(name for name in SAFETY if name not in open_bug)
-    assert check_release("3.9.4", others, crashes=2, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "holds"
-    assert check_release("3.9.4", open_bug, crashes=2, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "violated"
-    assert check_release("fixed", SAFETY, crashes=2).verdict == "holds"
+    assert (
+        check_release("3.9.4", others, crashes=2, grain=grain, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict
+        == "holds"
+    )
+    assert (
+        check_release("3.9.4", open_bug, crashes=2, grain=grain, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict
+        == "violated"
+    )
+    assert check_release("fixed", SAFETY, crashes=2, grain=grain).verdict == "holds"
 
 
 @pytest.mark.slow

@@ -147,13 +147,13 @@ def test_runs_are_deterministic() -> None:
 
 @pytest.mark.slow
 def test_diff_trunc_and_snap_all_occur() -> None:
-    sent = {
-        kind
-        for seed in MANY_SEEDS
-        for peer in run_scenario(make_unbounded_scope(3), seed).peers.values()
-        for kind in peer.sent
-    }
-    assert sent >= {Diff, Trunc, Snap}
+    missing = {Diff, Trunc, Snap}
+    for seed in MANY_SEEDS:
+        for peer in run_scenario(make_unbounded_scope(3), seed).peers.values():
+            missing.difference_update(peer.sent)
+        if not missing:
+            break
+    assert not missing
 
 
 @dataclass(frozen=True)
