@@ -70,7 +70,10 @@ def test_recording_has_the_same_outcome(path):
 
 
 @pytest.mark.slow
-def test_generated_ensembles_have_the_same_outcome(monkeypatch):
+@pytest.mark.parametrize(
+    ("seeds", "compared", "different"), [(range(31, 39), 4, 0), (range(40), 25, 3)], ids=["small", "large"]
+)
+def test_generated_ensembles_have_the_same_outcome(monkeypatch, seeds, compared, different):
     statuses, kinds, native_results = set(), set(), []
 
     def record_native_result(trees, report):
@@ -80,15 +83,15 @@ def test_generated_ensembles_have_the_same_outcome(monkeypatch):
         return result
 
     monkeypatch.setattr(replicas, "diff_trees", record_native_result)
-    for random in map(Random, range(40)):
+    for random in map(Random, seeds):
         with write_files(generate_disks(random)) as folder, shrink_limits(random):
             outcome = assert_recordings_agree(folder)
         statuses.add(outcome.status)
         kinds |= {finding.property for finding in outcome.findings}
     assert {"healthy", "diverged"} <= statuses
     assert {"SameZxid", "LogContiguity"} <= kinds
-    assert len(native_results) > 25
-    assert sum(result.difference_count > 0 for result in native_results) > 3
+    assert len(native_results) > compared
+    assert sum(result.difference_count > 0 for result in native_results) > different
 
 
 @pytest.mark.parametrize(("oddness", "min_steps"), [(0, 2200), (0.02, 300)])
