@@ -128,10 +128,11 @@ def test_api_cli_and_fixture_agree_on_check(
 
 
 @pytest.mark.slow
-def test_gate_agrees_with_api() -> None:
+@pytest.mark.parametrize("queries", [[QUERIES[0], *QUERIES[-2:]], QUERIES], ids=["one per verdict", "all"])
+def test_gate_agrees_with_api(queries: list[Query]) -> None:
     """The gate agrees with the API on every verdict, and on the violated property."""
     tables = []
-    for query in QUERIES:
+    for query in queries:
         options = zabcheck.Options(query.properties, zabcheck.Limits(states=query.states))
         properties = zabcheck.check(query.model, query.scope, options, variant=query.variant).properties
         violated = next(
@@ -145,7 +146,7 @@ def test_gate_agrees_with_api() -> None:
     status = main(["gate", "--json", "gate.json", "--quiet"])
     cells = json.loads(Path("gate.json").read_bytes())["cells"]
     assert [cell["status"] for cell in cells] == [
-        "undecided" if query.verdict == "incomplete" else "passed" for query in QUERIES
+        "undecided" if query.verdict == "incomplete" else "passed" for query in queries
     ]
     assert status == 3
 

@@ -11,14 +11,14 @@ import zabcheck
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("model", "variant", "step"),
+    ("model", "variant", "step", "role"),
     [
-        ("zookeeper", "ZOOKEEPER-4643", "learner_continue_sync"),
-        ("zab", "leader-keeps-its-history", "leader_process_ackepoch"),
+        ("zookeeper", "ZOOKEEPER-4643", "learner_continue_sync", "leads epoch 4"),
+        ("zab", "leader-keeps-its-history", "leader_process_ackepoch", "leads epoch 2"),
     ],
 )
 def test_root_cause_is_first_step_that_abstract_protocol_forbids(
-    model: str, variant: str, step: str, golden
+    model: str, variant: str, step: str, role: str
 ) -> None:
     """The new leader lacks a committed transaction because of an earlier step."""
     trace = zabcheck.check(model, variant=variant).counterexample
@@ -31,7 +31,7 @@ def test_root_cause_is_first_step_that_abstract_protocol_forbids(
     assert lifecycle.reason
     last = lifecycle.moments[-1]
     assert last.status == "committed"
-    golden("\n".join(standing.role for standing in last.standings if standing.active and not standing.place))
+    assert [standing.role for standing in last.standings if standing.active and not standing.place] == [role]
 
 
 @pytest.mark.slow

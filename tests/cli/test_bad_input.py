@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import os
-import resource
 import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.cli.conftest import COUNTER
 from tests.errors import is_one_error
 from zabcheck.checker import native_available
 
@@ -169,18 +169,17 @@ def test_full_disk_leaves_no_stale_or_partial_report(zabcheck, tmp_path: Path, m
 
 
 @pytest.mark.slow
-@pytest.mark.linux("prlimit")
-def test_file_size_limit_leaves_no_partial_report(start, tmp_path: Path, golden) -> None:
-    path = tmp_path / "result.json"
-    process = start(
-        *("check", TWO_PHASE_COMMIT, "--json", path, "--no-cache", "--quiet"),
-        *("--engine", "interpreted", "--rms", 5),
+def test_file_size_limit_leaves_no_partial_report(start, model_file, tmp_path: Path, golden) -> None:
+    model = model_file(
+        "import resource, sys\n"
+        "sys.dont_write_bytecode = True  # the limit would truncate it\n"
+        f"resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))\n{COUNTER}"
     )
-    resource.prlimit(process.pid, resource.RLIMIT_FSIZE, (100, 100))
+    process = start("check", model, "--json", tmp_path / "result.json", "--no-cache", "--quiet")
     _, err = process.communicate(timeout=60)
     assert process.returncode == 2
     golden(err)
-    assert list(tmp_path.iterdir()) == []
+    assert [path for path in tmp_path.iterdir() if path.name != "__pycache__"] == [model]
 
 
 @pytest.mark.linux("/dev/full")

@@ -38,13 +38,8 @@ if (here / "hold").exists():
 
 GATE = """
 [[check]]
-model = "zab"
-ghosts = 0
-servers = 2
-timeouts = 0
-transactions = 1
-epochs = 1
-restarts = 0
+model = "two-phase-commit"
+rms = 2
 expect = "holds"
 
 [[check]]
@@ -84,11 +79,10 @@ def test_signal_during_a_check_leaves_consistent_state(
     zabcheck: Callable[..., Outcome],
     monkeypatch: pytest.MonkeyPatch,
     signum: signal.Signals,
-    golden,
 ) -> None:
     process = start("gate", folder / "zabcheck.toml", "--jobs", "1", *report_options(folder, "killed"))
     assert process.stderr is not None
-    assert process.stderr.readline().startswith("zabcheck: starting 1 of 2: check zab")
+    assert process.stderr.readline().startswith("zabcheck: starting 1 of 2: check two-phase-commit")
     next(None for _ in attempts() if (folder / "begun").exists())
     process.send_signal(signum)
     out, err = process.communicate(timeout=TIMEOUT)
@@ -112,7 +106,7 @@ def test_signal_during_a_check_leaves_consistent_state(
         assert written == inputs | {f"killed.{kind}" for kind in REPORTS}
         checks = json.loads((folder / "killed.json").read_bytes())["cells"]
         assert [check["status"] for check in checks] == ["passed", "undecided"]
-        golden(out.splitlines()[0])
+        assert out.splitlines()[0] == "gate undecided: 1 inconclusive, 1 passed"
     (cache_entry,) = (path for path in (folder / "cache/zabcheck/gate").iterdir())
     assert json.loads(GATE_RESULTS.load(cache_entry.name))["result"]["verdict"] == "holds"
 

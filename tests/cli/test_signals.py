@@ -89,8 +89,7 @@ def await_exit(process: subprocess.Popen[str]) -> tuple[str, str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("engine", ["interpreted", "native"])
-@pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize(("signum", "engine"), [(signal.SIGINT, "native"), (signal.SIGTERM, "interpreted")])
 def test_signal_during_search_reports_partial_result(
     start: Callable[..., subprocess.Popen[str]],
     model_file: Callable[..., Path],

@@ -21,6 +21,12 @@ BLOCKS = [
 EXAMPLES = {text.split()[1]: text for text in BLOCKS}
 WORKFLOW, GITLAB, HOOK = ".github/workflows/zabcheck.yml", ".gitlab-ci.yml", ".pre-commit-config.yaml"
 PYTEST_FILES = ("test_checks.py", "test_random_runs.py")
+SMALLER_EXAMPLES = {
+    "test_checks.py": EXAMPLES["test_checks.py"].replace('"zab", ', '"zab", servers=2, '),
+    "test_random_runs.py": EXAMPLES["test_random_runs.py"]
+    + "from hypothesis import settings\n"
+    + "TestTwoPhaseCommit.settings = settings(TestTwoPhaseCommit.settings, max_examples=3)\n",
+}
 INSTALLS = pytest.mark.always  # a test that installs zabcheck has no small case
 
 APPLICATION = {
@@ -139,7 +145,9 @@ def test_the_gate_file_passes(project):
 
 
 @pytest.mark.slow
-def test_the_pytest_examples_pass(project):
+@pytest.mark.parametrize("changes", [SMALLER_EXAMPLES, {}], ids=["small", "as documented"])
+def test_the_pytest_examples_pass(project, changes):
+    write_files(project, changes)
     assert "6 passed" in run(sys.executable, "-m", "pytest", *PYTEST_FILES)
 
 

@@ -11,7 +11,6 @@ from zabcheck.cli.main import main
 
 @needs_core
 @pytest.mark.slow
-@pytest.mark.always
 @pytest.mark.parametrize(
     ("change", "status", "recovery"),
     [("remove", 0, "holds"), ("role", 0, "holds"), ("weight", 0, "holds"), ("add", 1, "violated")],

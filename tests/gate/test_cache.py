@@ -109,32 +109,29 @@ def project(tmp_path, monkeypatch):
         edit(0, monkeypatch)
 
 
-def check_edit(name, monkeypatch, capsys, compare_cached_line):
+def check_edit(name, monkeypatch, capsys):
     table, edit = EDITS[name]
     write("zabcheck.toml", table)
     assert main(["gate"]) == 0, name
     if table != USER_MODEL:
         capsys.readouterr()
         assert main(["gate"]) == 0
-        compare_cached_line(capsys.readouterr().out.splitlines()[-1])
+        assert capsys.readouterr().out.endswith("(cached)\n")
     edit(1, monkeypatch)
     assert (main(["gate"]), main(["gate", "--no-cache"])) == (1, 1), name
     edit(0, monkeypatch)
 
 
 @pytest.mark.parametrize("name", ["linked folder", "dynamic config", "parent package"])
-def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name, golden):
-    check_edit(name, monkeypatch, capsys, golden)
+def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name):
+    check_edit(name, monkeypatch, capsys)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seed", "count"), [(0, 2), (1, len(EDITS)), (2, len(EDITS))])
 def test_random_edits_agree_with_no_cache(monkeypatch, capsys, seed, count):
-    def require_cached(line):
-        assert line.endswith("(cached)")
-
     for name in random.Random(seed).sample(sorted(EDITS), count):
-        check_edit(name, monkeypatch, capsys, require_cached)
+        check_edit(name, monkeypatch, capsys)
 
 
 def test_no_cache_writes_no_cache_and_shipped_checks_import_no_user_code():

@@ -72,8 +72,8 @@ def test_the_new_gate_finds_a_lost_update(capsys):
 
 
 @pytest.mark.slow
-def test_examples_pass():
+@pytest.mark.parametrize("file", ["zabcheck.toml", ROOT / "docs/example-gate.toml"], ids=["init", "manual"])
+def test_examples_pass(file):
     assert main(["gate", "--init"]) == 0
     assert Path("zabcheck.toml").read_text(encoding="utf-8") == EXAMPLE
-    assert main(["gate"]) == 0
-    assert main(["gate", str(ROOT / "docs/example-gate.toml"), "--evidence", "evidence"]) == 0
+    assert main(["gate", str(file), "--evidence", "evidence"]) == 0

@@ -108,11 +108,14 @@ def run_gate(checkout, text, *options, directory="."):
     return run(checkout / directory, "gate", path, *options)
 
 
-def test_every_report_points_at_the_model_or_recording(checkout):
-    text = "fail-on-vacuous = true\n" + "\n".join(TABLES)
+@pytest.mark.slow
+@pytest.mark.parametrize("stride", [5, 1], ids=["model, table and recording", "all"])
+def test_every_report_points_at_the_model_or_recording(checkout, stride):
+    tables = dict(list(TABLES.items())[::stride])
+    text = "fail-on-vacuous = true\n" + "\n".join(tables)
     starts = [f"ci/gate.toml:{n}" for n, line in enumerate(text.splitlines(), 1) if line.startswith("[[")]
     expected = [
-        start if place == TABLE else place for start, place in zip(starts, TABLES.values(), strict=True)
+        start if place == TABLE else place for start, place in zip(starts, tables.values(), strict=True)
     ]
     options = "--jobs", "2", "--sarif", "../out.sarif", "--junit", "../out.xml"
     log, annotations = run_gate(checkout, text, *options, directory="logs")
@@ -132,7 +135,7 @@ def test_every_report_points_at_the_model_or_recording(checkout):
 
     # Each failure names its subject, and has a command.
     failures = re.findall(r"(?ms)^[✗!] \S+  (\w+ \S+?):? .*?^  Rerun: +cd \.\./ci && zabcheck (.*?)$", log)
-    assert len(failures) == len(TABLES)
+    assert len(failures) == len(tables)
     assert all(command.startswith(subject) for subject, command in failures)
 
 

@@ -109,7 +109,15 @@ FAULTY_STEPS = {
 }
 
 
-def check_mutant_on_servers(zabcheck, query, variant, alias, name):
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("query", "variant", "alias", "name"),
+    [
+        *(pytest.param(("failover",), *mutant, id="-".join(mutant)) for mutant in MUTANTS),
+        pytest.param(SMALL, *MUTANTS[2], id="no-trunc, coarse election"),
+    ],
+)
+def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, query, variant, alias, name):
     options = ("--variant", variant, "--property", alias, "--json", "run.json")
     assert zabcheck("check", *query, *options).status == 1
     trace = read_json("run.json")["counterexample"]
@@ -119,12 +127,6 @@ def check_mutant_on_servers(zabcheck, query, variant, alias, name):
     assert read_json("replay.json")["servers"]["agree"]
     validated = zabcheck("validate", "servers")
     assert (validated.status, validated.out.split(":")[0]) == (1, "violates")
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("variant", "alias", "name"), MUTANTS)
-def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, variant, alias, name):
-    check_mutant_on_servers(zabcheck, ("failover",), variant, alias, name)
 
 
 @pytest.mark.slow
@@ -138,10 +140,6 @@ def test_the_printed_command_shows_the_latest_release_losing_a_write(zabcheck, g
     golden("\n".join(remark for remark in result["remarks"] if "trunc-of-committed" in remark))
     assert zabcheck("replay", "run.json", "--data", "servers").status == 1
     assert zabcheck("validate", "servers").out.startswith("violates")
-
-
-def test_a_counterexample_with_a_coarse_election_replays(zabcheck):
-    check_mutant_on_servers(zabcheck, SMALL, *MUTANTS[2])
 
 
 @pytest.mark.slow

@@ -150,7 +150,8 @@ def test_smtlib_writes_one_file_per_obligation(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "arguments", ["--mutant epoch-frist", "--obligation x", "--servers 0", "--smtlib /dev/null"]
+    "arguments",
+    ["--mutant epoch-frist", "--obligation x", "--servers 0", "--smtlib /dev/null --obligation safety"],
 )
 def test_rejects_bad_arguments(zabcheck, golden_error, arguments: str) -> None:
     golden_error(zabcheck("prove", *arguments.split()))

@@ -58,15 +58,19 @@ def test_counterexample_option_without_a_violation_is_inconclusive(zabcheck, gol
 
 
 @pytest.mark.slow
-def test_an_interrupted_refinement_is_incomplete(start, golden) -> None:
-    process = start("refine", "failover", "--election", "abstract", "--crashes", "2", "--transactions", "2")
-    assert process.stderr.readline().startswith("5")
-    process.send_signal(signal.SIGINT)
-    out, err = process.communicate()
-    assert process.returncode == 3
-    golden(out.splitlines()[0])
-    assert "no forbidden step found, but the search was interrupted" in " ".join(out.split())
-    assert "Traceback" not in err
+def test_an_interrupted_refinement_is_incomplete(zabcheck, monkeypatch, golden) -> None:
+    signals = [signal.SIGINT]
+
+    def interrupt_once(_reporter, progress):
+        if signals and progress.distinct_states > 1:
+            signal.raise_signal(signals.pop())
+
+    monkeypatch.setattr("zabcheck.reports.tty.progress.LogReporter.__call__", interrupt_once)
+    outcome = zabcheck("refine", "failover", "--election", "abstract", "--crashes", 2, "--transactions", 2)
+    assert outcome.status == 3
+    golden(outcome.out.splitlines()[0])
+    assert "no forbidden step found, but the search was interrupted" in " ".join(outcome.out.split())
+    assert "Traceback" not in outcome.err
 
 
 @pytest.mark.parametrize(

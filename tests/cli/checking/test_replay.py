@@ -50,7 +50,9 @@ def test_json_reports_model_servers_and_recording(zabcheck: Callable[..., Any], 
 
 
 @pytest.mark.slow
-def test_fixed_release_no_longer_violates(zabcheck, counterexample: Path, golden_output) -> None:
+def test_fixed_release_no_longer_violates(zabcheck, tmp_path: Path, golden_output) -> None:
+    counterexample = tmp_path / "counterexample.json"
+    assert zabcheck("check", *OVERFLOW, "--servers", 2, "--quiet", "--json", counterexample).status == 1
     outcome = zabcheck("replay", counterexample, "--release", "fixed")
     assert "does not show that the servers contain a fix" in " ".join(outcome.out.split())
     assert outcome.status == 0
@@ -98,12 +100,40 @@ def test_watch_prints_changes_of_an_expression(zabcheck, tmp_path: Path, golden_
     golden_error(zabcheck(*user_model, "--watch", "decison == commit"))
 
 
+WITHOUT_EXPANSION = {
+    "ZOOKEEPER-4925": (
+        "with `--grain fine --discovery fine --storage fine`, CommittedLogDurability is not violated at the end",
+        "repeat the check with `--storage fine`",
+    ),
+    "zxid-without-epoch": (
+        (
+            "with `--storage fine`, after step 13, log_thread_write(2), the history on the disk of server 2 is "
+            "⟨1.1=-1⟩, but the trace has ⟨1.1=-1, 0.1=1⟩"
+        ),
+        "repeat the check with `--storage fine`",
+    ),
+    "ZOOKEEPER-2846": (
+        (
+            "with `--grain fine --discovery fine --window 500`, no step has the effect of step 25, "
+            "learner_process_proposal(2, 1)"
+        ),
+        "omit --on and --jars, because Apache ZooKeeper cannot run with the trace's --window",
+    ),
+}
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("variant", ["ZOOKEEPER-4925", "zxid-without-epoch", "ZOOKEEPER-2846"])
-def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path, golden_error):
+@pytest.mark.parametrize("variant", WITHOUT_EXPANSION)
+def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path):
+    reason, hint = WITHOUT_EXPANSION[variant]
     path = tmp_path / "trace.json"
     assert zabcheck("check", "zookeeper", "--variant", variant, "--json", path).status == 1
-    golden_error(zabcheck("replay", path, "--jars", tmp_path / "missing"))
+    outcome = zabcheck("replay", path, "--jars", tmp_path / "missing")
+    assert (outcome.status, outcome.out) == (2, "")
+    assert outcome.err.splitlines() == [
+        f"zabcheck: error: found no expansion of the trace into steps of real servers: {reason}",
+        f"hint: {hint}",
+    ]
 
 
 def test_variant_without_a_wire_encoding_skips_the_servers(zabcheck, tmp_path: Path, golden) -> None:

@@ -233,7 +233,8 @@ def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
 @pytest.mark.usefixtures("small_suite")
 def test_the_python_api_runs_the_suite_without_a_model():
     assert [scope.verdict for scope in api.check().suite] == ["holds"] * 3
-    assert api.check(scope={"release": "3.4.0"}).scope["release"] == "3.4.0"
+    old = api.check(scope={"release": "3.4.0"}, options=Options(limits=api.Limits(states=1)))
+    assert old.scope["release"] == "3.4.0"
     with pytest.raises(UsageError, match="--servers does not apply"):
         api.check(scope={"servers": 2})
 

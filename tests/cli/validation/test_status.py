@@ -213,8 +213,15 @@ def test_pytest_assertions_follow_the_status(case, assertion):
 
 
 @pytest.mark.slow
-def test_gate_follows_the_status_with_and_without_its_cache(zabcheck):
-    cases = [case for case in EXPECTED if case not in ("full-disk", *REAL)]
+@pytest.mark.parametrize(
+    "cases",
+    [
+        ["first-election", "no-quorum", "minority-leader"],
+        [case for case in EXPECTED if case not in ("full-disk", *REAL)],
+    ],
+    ids=["small", "large"],
+)
+def test_gate_follows_the_status_with_and_without_its_cache(zabcheck, cases):
     Path("all").mkdir()
     for case in cases:
         write_recording(case, f"all/{case}")
