@@ -11,6 +11,7 @@ from zabcheck.cli.main import main
 
 @needs_core
 @pytest.mark.slow
+@pytest.mark.always
 @pytest.mark.parametrize(
     ("change", "status", "recovery"),
     [("remove", 0, "holds"), ("role", 0, "holds"), ("weight", 0, "holds"), ("add", 1, "violated")],

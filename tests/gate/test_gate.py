@@ -240,14 +240,16 @@ EVERY_STATUS = (
 )
 
 
-@pytest.mark.slow
-def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkeypatch, golden):
-    """CI services merge both streams into one pipe. The verbose log is the default one plus the bounds."""
+@pytest.mark.parametrize(
+    "options", [(), pytest.param(("--verbose",), marks=pytest.mark.slow)], ids=["summary", "verbose"]
+)
+def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkeypatch, golden, options):
+    """CI services merge both streams into one pipe."""
     (tmp_path / "zabcheck.toml").write_text(EVERY_STATUS, encoding="utf-8")
     monkeypatch.setenv("COLUMNS", "60")
     monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[2] / "src"))
     process = subprocess.run(
-        [sys.executable, "-m", "zabcheck", "gate", "--jobs", "1", "--verbose"],
+        [sys.executable, "-m", "zabcheck", "gate", "--jobs", "1", *options],
         cwd=tmp_path,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
