@@ -63,7 +63,7 @@ def compare(seed, folder, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [(6, 7, 8), range(9, 27)], ids=["small", "large"])
+@pytest.mark.parametrize("seeds", [(7, 8), (6, *range(9, 27))], ids=["small", "large"])
 def test_agrees_with_unsplit_evaluation(seeds, tmp_path, monkeypatch):
     results = [compare(seed, tmp_path, monkeypatch)[1] for seed in seeds]
     assert {"holds", "violated"} <= {getattr(result, "verdict", None) for result in results}

@@ -143,20 +143,22 @@ EDGE_SETS = st.tuples(
 
 @pytest.mark.slow
 @needs_core
-@settings(max_examples=150, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
-@given(
-    st.lists(EDGE_SETS, min_size=1, max_size=6),
-    st.frozensets(NODES, min_size=1),
-    st.frozensets(NODES, max_size=2),
-)
-def test_engines_match_the_oracle_on_random_graphs(
-    edge_sets: list[Any], begin: frozenset[int], end: frozenset[int]
-) -> None:
-    model = make_graph_model(*edge_sets, begin=begin, end=end)
-    result = agree(model, Scope(), configurations=((1, "fingerprint"),))
-    oracle = LivenessOracle(model, Scope())
-    (liveness,) = oracle.selection.liveness_instances
-    assert result.properties["arrives"].depth == oracle.depth(liveness)
-    event(result.properties["arrives"].verdict)
-    if result.counterexample:
-        assert_valid_lasso(model, Scope(), result.counterexample)
+@pytest.mark.parametrize("examples", [40, 150], ids=["small", "large"])
+def test_engines_match_the_oracle_on_random_graphs(examples: int) -> None:
+    @settings(max_examples=examples, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
+    @given(
+        st.lists(EDGE_SETS, min_size=1, max_size=6),
+        st.frozensets(NODES, min_size=1),
+        st.frozensets(NODES, max_size=2),
+    )
+    def compare(edge_sets: list[Any], begin: frozenset[int], end: frozenset[int]) -> None:
+        model = make_graph_model(*edge_sets, begin=begin, end=end)
+        result = agree(model, Scope(), configurations=((1, "fingerprint"),))
+        oracle = LivenessOracle(model, Scope())
+        (liveness,) = oracle.selection.liveness_instances
+        assert result.properties["arrives"].depth == oracle.depth(liveness)
+        event(result.properties["arrives"].verdict)
+        if result.counterexample:
+            assert_valid_lasso(model, Scope(), result.counterexample)
+
+    compare()

@@ -404,12 +404,13 @@ def run_script(path: Path, seed: int, depth: int) -> list[str]:
     return process.stdout.split()
 
 
-def test_result_is_independent_of_earlier_runs_with_other_hash_seeds(tmp_path: Path) -> None:
+@pytest.mark.parametrize("seeds", [(2, 1), (2, 3, 1, 2)], ids=["small", "large"])
+def test_result_is_independent_of_earlier_runs_with_other_hash_seeds(tmp_path: Path, seeds) -> None:
     path = tmp_path / "sets.py"
     path.write_text(SETS, encoding="utf-8")
     run_script(path, 1, 5)
-    results = [run_script(path, seed, 0)[:3] for seed in (2, 3, 1, 2)]
-    assert results == [results[0]] * 4
+    results = [run_script(path, seed, 0)[:3] for seed in seeds]
+    assert results == [results[0]] * len(seeds)
     assert results[0][0] == "violated"
 
 

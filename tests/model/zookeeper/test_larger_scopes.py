@@ -25,10 +25,42 @@ def test_fixed_is_safe_with_snapshot_files(bounds):
     assert check(shipped("failover"), bounds).verdict == "holds"
 
 
-def test_revision_2_applies_a_discarded_proposal_after_a_snap_below_its_snapshot():
+# A shortest counterexample, which the search takes half a minute to find.
+SNAP_BELOW_SNAPSHOT = (
+    "leader_process_request(1)",
+    "crash(1)",
+    "learner_notice_end(2, 1)",
+    "learner_notice_end(3, 1)",
+    "elect(3, ⟨2, 3⟩)",
+    "leader_send_newleader(3, 2)",
+    "learner_process_diff(2, 3)",
+    "learner_process_newleader(2, 3)",
+    "leader_process_ack(3, 2)",
+    "restart(1)",
+    "join(1, 3)",
+    "learner_process_snap(1, 3)",
+    "leader_send_newleader(3, 1)",
+    "learner_process_newleader(1, 3)",
+    "crash(3)",
+    "learner_notice_end(1, 3)",
+    "learner_notice_end(2, 3)",
+    "restart(3)",
+    "elect(3, ⟨2, 3⟩)",
+    "join(1, 3)",
+    "learner_process_snap(1, 3)",
+    "leader_send_newleader(3, 1)",
+    "learner_process_newleader(1, 3)",
+    "leader_process_ack(3, 1)",
+    "learner_process_uptodate(1, 3)",
+    "crash(3)",
+    "learner_notice_end(1, 3)",
+)
+
+
+@pytest.mark.parametrize("steps", [SNAP_BELOW_SNAPSHOT, ()], ids=["replay", "search"])
+def test_revision_2_applies_a_discarded_proposal_after_a_snap_below_its_snapshot(steps, zabcheck):
     bounds = THREE_CRASHES | {"grain": "coarse", "revision": 2}
-    result = check(shipped("failover"), bounds, Options(properties=("MemDisk",)))
-    assert result.verdict == "violated"
+    zabcheck("failover", **bounds).along(*steps, search=not steps).violates("MemDisk")
 
 
 TWO_ROLES = {
