@@ -114,7 +114,7 @@ FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 		$(DEV) $(PIP) --no-build-isolation --no-deps --target $@ .
 
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
 
 # growth.py imports the tests' generators, which need the test packages.
 bench: .venv/installed .venv-dev/installed

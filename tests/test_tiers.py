@@ -102,7 +102,7 @@ def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
     [
         ("test_a.py::test_a", (), (3, 2, 4), [3, 4]),
         ("test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
-        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), [0.6]),
+        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), [0.6, 0.5]),
         ("test_a.py::test_a", (), (0.2,) * 9 + (0.3,), [0.3]),
         ("test_a.py::test_a", ("servers",), (3, 1, 2), [3]),
         ("test_a.py::test_a", ("slow", "always"), (3, 40), []),
@@ -135,6 +135,7 @@ def test_the_tiers_partition_a_suite(run_suite):
     assert quick == ["plain[cheap]", "plain[unrecorded]", "quick"]
     assert standard == ["plain[costly]", "servers[b]", "slow[cheap]", "slow[unrecorded]"]
     assert "standard tier: 4 of 11 cases" in output
+    assert run_suite("--tier=ci")[0] == sorted([*quick, *standard])
     assert sorted([*quick, *standard, *long]) == run_suite()[0]
 
 

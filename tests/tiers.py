@@ -15,8 +15,6 @@ from tests.durations import get_key, read_durations
 MAX_QUICK_SECONDS = 0.05
 MAX_CHEAP_SECONDS, MAX_CHEAP_SERVER_SECONDS = 0.2, 2.0
 """CI runs every case up to this duration."""
-FUNCTION_SECONDS = 1.0
-"""CI runs the cheapest cases of each test function up to this total, and at least one."""
 MAX_SMALL_SECONDS = 30
 """A costlier case cannot represent its function in CI, unless it is marked ``always``."""
 START_FIRST_SECONDS = 30
@@ -96,22 +94,18 @@ class Case:
         )
 
 
+SELECTIONS = {tier.value: {tier} for tier in Tier} | {"ci": {Tier.QUICK, Tier.STANDARD}}
 TIERS = pytest.StashKey[dict[Case, Tier]]()
 """The tier of each collected case, before any is deselected."""
 SUMMARY = pytest.StashKey[str]()
 
 
 def select_for_ci(cases):
-    """Return those cases of one test function that CI runs."""
-    selected = [case for case in cases if case.is_required]
+    """Return the required cases of one test function, and its cheapest others if those are too few."""
+    required = [case for case in cases if case.is_required]
     others = [case for case in cases if not case.is_required and case.seconds <= MAX_SMALL_SECONDS]
-    seconds = sum(case.seconds for case in selected)
-    for case in sorted(others, key=lambda case: (case.seconds, case.key)):
-        seconds += case.seconds
-        if len(selected) >= ORACLES.get(case.function, 1) and seconds > FUNCTION_SECONDS:
-            break
-        selected.append(case)
-    return selected
+    missing = max(0, ORACLES.get(cases[0].function, 1) - len(required))
+    return required + sorted(others, key=lambda case: (case.seconds, case.key))[:missing]
 
 
 def assign_tiers(cases):
@@ -125,7 +119,9 @@ def assign_tiers(cases):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--tier", choices=[tier.value for tier in Tier], help="run only the cases of this tier")
+    parser.addoption(
+        "--tier", choices=SELECTIONS, help="run only the cases of this tier; ci is quick and standard"
+    )
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m and -k, so that the tiers do not depend on them
@@ -137,10 +133,11 @@ def pytest_collection_modifyitems(config, items):
     }
     tiers = config.stash[TIERS] = assign_tiers(cases.values())
     if name := config.getoption("tier"):
-        tier = Tier(name)
         items.sort(key=lambda item: cases[item].seconds < START_FIRST_SECONDS)
-        config.hook.pytest_deselected(items=[item for item in items if tiers[cases[item]] is not tier])
-        items[:] = [item for item in items if tiers[cases[item]] is tier]
+        config.hook.pytest_deselected(
+            items=[item for item in items if tiers[cases[item]] not in SELECTIONS[name]]
+        )
+        items[:] = [item for item in items if tiers[cases[item]] in SELECTIONS[name]]
         summary = f"{name} tier: {len(items):,} of {len(cases):,} cases; `make test-all` runs them all"
         config.stash[SUMMARY] = getattr(config, "workeroutput", {})["tier"] = summary
 

@@ -152,7 +152,7 @@ class Scope:
     @cached_property
     def switches(self) -> Switches:
         """The release's switches, with the overrides in ``changed``."""
-        changed = collect_former_switches(self.revision) | dict(self.changed)
+        changed: dict[str, Any] = {**collect_former_switches(self.revision), **dict(self.changed)}
         return replace(RELEASE_SWITCHES[self.release], **changed)
 
     @cached_property
