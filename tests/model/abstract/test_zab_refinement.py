@@ -65,65 +65,24 @@ WRONG = (
     ("epoch-falls", LARGER, "leader_process_request"),
 )
 LARGE = (3, 2, 1, 3, 0, 1)
-# Their counterexamples take seconds to find. The reasons are here because CI runs every case that uses `golden`.
-WRONG_LATE = {
-    "committed-out-of-order": (
-        LARGER,
-        "leader_process_ack",
-        (
-            "guard 'commits in order' of commit(1, 1.2, 12) is false. "
-            "The leader commits a transaction that a quorum acknowledged, in order."
-        ),
-    ),
-    "zxid-before-epoch": (
-        LARGE,
-        "leader_process_ackepoch",
-        (
-            "guard 'no report has a later currentEpoch' of newleader(3, 3, 13, 3, 1, 1.1) is false. "
-            "With ACKEPOCH from a quorum, a leader starts its epoch with the quorum's most recent history."
-        ),
-    ),
-    "histories-merged": (
-        LARGE,
-        "leader_process_ackepoch",
-        (
-            "guard 'no report has a later currentEpoch' of newleader(3, 3, 13, 3, 1, 1.1) is false. "
-            "With ACKEPOCH from a quorum, a leader starts its epoch with the quorum's most recent history."
-        ),
-    ),
-    "latecomer-delivers-acknowledged": (
-        LARGER,
-        "follower_process_commitld",
-        (
-            "guard 'is committed and logged' of deliver(2, 1, 1.1) is false. "
-            "A follower delivers its log up to a committed transaction."
-        ),
-    ),
-}
-
-
-def explain_misstep(variant: str, bounds: tuple[int, ...], step: str) -> str:
-    """Assert that refinement fails at ``step``, and return the reason."""
-    misstep = refine_counterexample(model, Scope(*bounds), variant).misstep
-    assert misstep is not None
-    assert misstep.step.startswith(f"{step}(")
-    assert misstep.trace.steps[-1].transition == step
-    return misstep.reasons[0]
+WRONG_LATE = (  # with counterexamples that take longer to find
+    ("committed-out-of-order", LARGER, "leader_process_ack"),
+    ("zxid-before-epoch", LARGE, "leader_process_ackepoch"),
+    ("histories-merged", LARGE, "leader_process_ackepoch"),
+    ("latecomer-delivers-acknowledged", LARGER, "follower_process_commitld"),
+)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("variant", "bounds", "step"), WRONG)
+@pytest.mark.parametrize(("variant", "bounds", "step"), WRONG + WRONG_LATE)
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(
     variant: str, bounds: tuple[int, ...], step: str, golden
 ) -> None:
-    golden(explain_misstep(variant, bounds, step))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("variant", WRONG_LATE)
-def test_a_bug_with_a_costly_search_violates_the_expected_guard(variant: str) -> None:
-    bounds, step, reason = WRONG_LATE[variant]
-    assert explain_misstep(variant, bounds, step) == reason
+    result = refine_counterexample(model, Scope(*bounds), variant)
+    assert result.misstep is not None
+    assert result.misstep.step.startswith(f"{step}(")
+    golden(result.misstep.reasons[0])
+    assert result.misstep.trace.steps[-1].transition == step
 
 
 ALLOWED = (
@@ -141,5 +100,5 @@ def test_variants_below_the_abstraction_refine(variant: str) -> None:
 
 
 def test_every_variant_is_classified() -> None:
-    names = {case[0] for case in WRONG} | {*WRONG_LATE, *ALLOWED}
+    names = {case[0] for case in (*WRONG, *WRONG_LATE)} | set(ALLOWED)
     assert set(model.variants) == names

@@ -205,78 +205,33 @@ WRONG = (
     ("ZOOKEEPER-2307", "learner_continue_sync"),
     ("ZOOKEEPER-2845", "leader_process_ackepoch"),
     ("ZOOKEEPER-4646", "learner_continue_sync"),
+    ("ZOOKEEPER-4882", "learner_continue_sync"),
+    ("trunc-of-committed", "leader_process_ackepoch"),
     ("accepted-epoch-forgotten", "leader_process_ackepoch"),
     ("acknowledged-before-logged", "log_thread_write"),
     ("uptodate-before-quorum", "leader_process_ackepoch"),
+)
+WRONG_LATE = (  # with counterexamples that take longer to find
     ("ZOOKEEPER-3911", "learner_continue_sync"),
+    ("ZOOKEEPER-4643", "learner_continue_sync"),
     ("ZOOKEEPER-4712", "orphaned_log_thread_write"),
     ("ZOOKEEPER-1136", "learner_continue_sync"),
+    ("ZOOKEEPER-1154", "learner_process_newleader"),
+    ("ZOOKEEPER-1156", "learner_process_trunc"),
     ("vote-by-sid", "leader_process_ackepoch"),
     ("earlier-epoch-accepted", "learner_process_leaderinfo"),
     ("no-trunc", "learner_continue_sync"),
 )
-# Their counterexamples take seconds to find. The reasons are here because CI runs every case that uses `golden`.
-WRONG_LATE = {
-    "ZOOKEEPER-1154": (
-        "learner_process_newleader",
-        (
-            "guard 'log is within the history' of append(2, 3, 3.1) is false. "
-            "A follower logs the next transaction of the history, either from a DIFF or from a proposal."
-        ),
-        "server 2 keeps transactions that epoch 3 discarded",
-    ),
-    "ZOOKEEPER-1156": (
-        "learner_process_trunc",
-        (
-            "guard 'keeps the initial history' of truncate(3, 3, 1.1) is false. "
-            "A follower truncates a suffix of its log that the epoch's history lacks or that the leader will resend."
-        ),
-        "server 3 truncates its log from 1.1 on, which removes part of the initial history of epoch 3",
-    ),
-    "ZOOKEEPER-4643": (
-        "learner_continue_sync",
-        (
-            "guard 'log covers the initial history' of write_log(3, 3, 1.1) is false. "
-            "A follower replaces its log with the leader's history up to a zxid that covers the initial history."
-        ),
-        "server 3 enters epoch 3 before the epoch's whole initial history is on its disk",
-    ),
-    "ZOOKEEPER-4882": (
-        "learner_continue_sync",
-        (
-            "guard 'leaves no gap' of append(3, 3, 2.2) is false. "
-            "A follower logs the next transaction of the history, either from a DIFF or from a proposal."
-        ),
-        "server 3 logs 2.2 without the preceding transaction",
-    ),
-    "trunc-of-committed": (
-        "leader_process_ackepoch",
-        "server 3 counts server 1's ACK of 2.1, which that server has not logged or is told to remove",
-        "server 3 counts server 1's ACK of 2.1, which that server has not logged or is told to remove",
-    ),
-}
-
-
-def explain_misstep(variant: str, step: str) -> tuple[str, str]:
-    """Assert that refinement fails at ``step``, and return the formal and the plain reason."""
-    misstep = refine_counterexample(model, build_minimal_scope(variant), variant).misstep
-    assert misstep is not None
-    assert misstep.step.startswith(f"{step}(")
-    return misstep.reasons[0], misstep.plain
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("variant", "step"), WRONG)
+@pytest.mark.parametrize(("variant", "step"), WRONG + WRONG_LATE)
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, golden) -> None:
-    for reason in explain_misstep(variant, step):
-        golden(reason)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("variant", WRONG_LATE)
-def test_a_bug_with_a_costly_search_violates_the_expected_guard(variant: str) -> None:
-    step, formal, plain = WRONG_LATE[variant]
-    assert explain_misstep(variant, step) == (formal, plain)
+    result = refine_counterexample(model, build_minimal_scope(variant), variant)
+    assert result.misstep is not None
+    assert result.misstep.step.startswith(f"{step}(")
+    golden(result.misstep.reasons[0])
+    golden(result.misstep.plain)
 
 
 @pytest.mark.parametrize(
