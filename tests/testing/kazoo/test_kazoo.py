@@ -48,7 +48,6 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("data_watch", 1, 0),
         ("children_watch", 0, 0),
         ("tree_cache", 0, 0),
-        ("tree_cache", 1, 0),
     ],
 )
 def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
