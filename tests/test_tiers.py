@@ -33,7 +33,7 @@ def test_slow(cost): pass
 def test_servers(cost): pass
 """
 DURATIONS = {
-    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.2},
+    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.1},
     "test_suite.py::test_quick": {"": 5},
     "test_suite.py::test_slow": {"cheap": 0.1, "a": 150, "b": 3},
     "test_suite.py::test_servers": {"a": 20, "b": 10, "c": 10},
@@ -103,8 +103,8 @@ def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
         ("test_a.py::test_a", (), (3, 2, 4), [3, 4]),
         ("test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
         ("test_a.py::test_a", (), (0.6, 0.3, 0.5), [0.6, 0.5]),
-        ("test_a.py::test_a", (), (0.2,) * 9 + (0.3,), [0.3]),
-        ("test_a.py::test_a", ("servers",), (3, 1, 2), [3]),
+        ("test_a.py::test_a", (), (0.1,) * 9 + (0.2,), [0.2]),
+        ("test_a.py::test_a", ("servers",), (3, 0.5, 1), [3]),
         ("test_a.py::test_a", ("slow", "always"), (3, 40), []),
         ("test_a.py::test_a", ("slow", "golden"), (3, 40), []),
         ("compatibility/test_a.py::test_a", (), (3, 2, 4), []),
@@ -149,7 +149,7 @@ def test_recording_replaces_only_the_durations_of_cases_that_ran(run_suite, pyte
     run_suite("--record-durations", "-k", "test_slow")
     after = read_durations(pytester.path)
     assert after.get(("test_suite.py::test_slow", "a"), 0) < before["test_suite.py::test_slow", "a"]
-    assert after["test_suite.py::test_plain", "costly"] == 0.2
+    assert after["test_suite.py::test_plain", "costly"] == 0.1
 
 
 def test_recording_drops_deleted_tests(tmp_path):

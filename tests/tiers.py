@@ -13,7 +13,7 @@ import pytest
 from tests.durations import get_key, read_durations
 
 MAX_QUICK_SECONDS = 0.05
-MAX_CHEAP_SECONDS, MAX_CHEAP_SERVER_SECONDS = 0.2, 2.0
+MAX_CHEAP_SECONDS, MAX_CHEAP_SERVER_SECONDS = 0.1, 1.0
 """CI runs every case up to this duration."""
 MAX_SMALL_SECONDS = 30
 """A costlier case cannot represent its function in CI, unless it is marked ``always``."""
