@@ -19,11 +19,14 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check test test-all rewrite test-refinement test-servers test-simulation test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check gate test test-all rewrite test-refinement test-servers test-simulation test-clients test-projects fuzz newest lock lint docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
 	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE))
+
+gate: .venv-dev/tests  ## this repository's own gate, zabcheck.toml
+	$(DEV) -m zabcheck gate --no-cache
 
 SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10

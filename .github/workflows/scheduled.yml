@@ -1,4 +1,4 @@
-name: All tests, fuzzing and simulation
+name: All tests, fuzzing, simulation, sanitizers and the gate
 
 on:
   schedule:
@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, fuzz, test-simulation]
+        target: [test-all, fuzz, test-simulation, sanitize, gate]
         python: ["3.11", "3.15"] # the oldest and the newest supported
     runs-on: ubuntu-24.04
     container: python:${{ matrix.python }}-bookworm
