@@ -45,6 +45,9 @@ def test_every_planned_action_is_possible() -> None:
             if action.kind in (Kind.STOP, Kind.KILL):
                 assert servers <= running
                 running -= servers
+            elif action.kind is Kind.RECONFIG:
+                assert plan.is_dynamic
+                assert servers <= running
             elif action.kind is Kind.EDIT:
                 assert servers <= set(action.members)
                 configured |= servers

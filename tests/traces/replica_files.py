@@ -97,11 +97,21 @@ class Leader:
         """Start the next epoch from the tree at ``last_zxid``. Later transactions stay in `records`."""
         self.tree, self.zxid = dict(self.trees[last_zxid]), (self.zxid >> 32) + 1 << 32
 
-    def commit(self, operation: tuple[int, bytes], session: int = SESSIONS[0]) -> int:
-        """Log an operation that one of the methods below has applied, and return its zxid."""
+    def commit(
+        self,
+        operation: tuple[int, bytes],
+        session: int = SESSIONS[0],
+        cxid: int | None = None,
+        delay: int = 0,
+    ) -> int:
+        """Log an operation that one of the methods below has applied, and return its zxid.
+
+        A ``delay``, in milliseconds, is added to the time, which makes the digest wrong.
+        """
         self.zxid += 1
         digest = pack(">iq", 2, compute_digest(self.tree)) if self.has_digests else b""
-        header = pack(">qiqqi", session, as_int(self.zxid), self.zxid, self.zxid, operation[0])
+        cxid = as_int(self.zxid) if cxid is None else cxid
+        header = pack(">qiqqi", session, cxid, self.zxid, self.zxid + delay, operation[0])
         self.records[self.zxid] = record(header + operation[1] + digest)
         self.trees[self.zxid] = dict(self.tree)
         return self.zxid

@@ -19,8 +19,9 @@ from zabcheck.traces.event import (
     Record,
     Snapshot,
 )
-from zabcheck.traces.results.details.doubts import CommitUnproven
+from zabcheck.traces.results.details.doubts import CommitUnproven, LongLogTail
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.disks.log_tails import find_used_session, suggests_commits
 from zabcheck.traces.rules.observations import Proof
 
 if TYPE_CHECKING:
@@ -150,6 +151,7 @@ class CommitTracker(Rule):
             if holders and self._excludes_interrupted_diff(epoch, holders, observations):
                 yield _build_commit(epoch, holders)
         yield from self._list_omitted_snapshots(epoch, observations)
+        yield from self._list_omitted_tails(epoch, observations)
         yield from self._list_unproven_commits(epoch, observations)
 
     def _list_omitted_snapshots(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
@@ -172,6 +174,20 @@ class CommitTracker(Rule):
                     else CommitUnproven(frozenset({each.server}), frozenset(), is_disk_replaced=False)
                 )
                 yield _build_commit(epoch, [each])._replace(doubt=doubt)
+
+    def _list_omitted_tails(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
+        """Yield the commits that the end of one log shows or suggests, if a later epoch omits that end."""
+        disks = self._disk_rule.get_final_histories()
+        for each in observations:
+            if isinstance(each.event, Record) and (
+                omitting := self._order.find_omitting(each.zxid, epoch.numbering)
+            ):
+                tail = disks[each.server].list_tail(omitting.zxid, each.zxid)
+                if used := find_used_session(tail):
+                    yield Commit(int(used[0].zxid), used, epoch.numbering, is_independent=False)
+                elif suggests_commits(tail):
+                    doubt = LongLogTail(frozenset({each.server}), frozenset(), is_disk_replaced=False)
+                    yield _build_commit(epoch, [each])._replace(doubt=doubt)
 
     def _find_quorum(
         self, epoch: Epoch, observations: Iterable[Observation], assumed: frozenset[int] = frozenset()

@@ -20,7 +20,6 @@ from zabcheck.model.quorums import Majority
 from zabcheck.traces.event import (
     Activated,
     FirstProposal,
-    Hex,
     LearnerLost,
     Looking,
     Missing,
@@ -32,8 +31,15 @@ from zabcheck.traces.event import (
     UptodateReceived,
 )
 from zabcheck.traces.history.clocks import MAX_DELAY_SECONDS, TOLERANCE_SECONDS
+from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.initial_histories import InitialHistories, InitialHistory, list_histories_on_disks
+from zabcheck.traces.rules.initial_histories import (
+    InitialHistories,
+    InitialHistory,
+    infer_activation,
+    list_histories_on_disks,
+    list_history_without_record,
+)
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
@@ -140,8 +146,7 @@ class EpochOrder(Rule):
             and get_epoch(sync.zxid) < epoch
             and not history.may_have_log_gap
         ):
-            track, seq, sid, wall = uptodate.track, uptodate.seq, uptodate.server, uptodate.wall
-            activation = Activated(track=track, seq=seq, server=sid, wall=wall, epoch=Hex(epoch))
+            activation = infer_activation(uptodate, epoch)
             self._followed.setdefault(
                 epoch, InitialHistory(activation, int(sync.zxid), sync, history.candidate)
             )
@@ -259,7 +264,11 @@ class EpochOrder(Rule):
         # A disk does not show to which use of an epoch number its records belong.
         if count == 1:
             epochs = {history.epoch for history in histories[0]}
-            on_disks = list_histories_on_disks(self._disk_rule.get_final_histories().values())
+            disks, members = self._disk_rule.get_final_histories().values(), self.members.for_zxid(UNSET)
+            on_disks = (
+                *list_histories_on_disks(disks),
+                *list_history_without_record(disks, members.is_quorum),
+            )
             histories[0] += (history for history in on_disks if history.epoch not in epochs)
         return list(map(InitialHistories, histories))
 

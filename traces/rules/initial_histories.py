@@ -12,13 +12,13 @@ from collections import defaultdict
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.traces.event import Activated, Hex
-from zabcheck.traces.results.details.doubts import UncoveredLogStart
+from zabcheck.traces.results.details.doubts import EpochWithoutRecord, UncoveredLogStart
 from zabcheck.traces.rules.disks.replay_plan import select_epoch_links
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Callable, Collection, Iterable, Iterator
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.details.doubts import Doubt
@@ -33,7 +33,7 @@ class InitialHistory(NamedTuple):
     evidence: Base
     # If only a learner's log shows the epoch, `activation` stands for its UPTODATE, and has no supporters.
     followed_leader: int | None = None
-    # If only disks show the history, those that agree on it. `evidence` is then the epoch's first record.
+    # If only disks show the history, those that agree on it. `evidence` is then the epoch's first record, if any.
     disks: tuple[int, ...] = ()
     doubt: Doubt | None = None  # a reason why the history may be longer
 
@@ -76,12 +76,33 @@ def list_histories_on_disks(disks: Collection[DiskHistory]) -> Iterator[InitialH
             and all(each.link.before <= link.before for each in by_epoch[epoch])
         )
         yield InitialHistory(
-            Activated(track=first.track, seq=first.seq, server=server, wall=first.wall, epoch=Hex(epoch)),
+            infer_activation(first, epoch),
             int(link.before),
             first,
             disks=tuple(each.server for each in agreeing),
             doubt=None if is_certain else UncoveredLogStart(server, first.zxid),
         )
+
+
+def list_history_without_record(
+    disks: Collection[DiskHistory], is_quorum: Callable[[frozenset[int]], bool]
+) -> Iterator[InitialHistory]:
+    """Yield the initial history of the last epoch, if a quorum has stored that epoch and no disk has a record of it."""
+    files = {disk.server: disk.epoch_files for disk in disks if disk.epoch_files}
+    epoch = max((each.current or 0 for each in files.values()), default=0)
+    ends = {disk.server: disk.find_last_transaction() for disk in disks}
+    joined = sorted(sid for sid, each in files.items() if each.current == epoch)
+    known = [sid for sid in joined if get_epoch(ends[sid]) < epoch]
+    has_record = any(zxid > make_zxid(epoch) for zxid in ends.values())
+    if known and not has_record and is_quorum(frozenset(joined)):
+        server = max(known, key=ends.__getitem__)
+        activation, doubt = infer_activation(files[server], epoch), EpochWithoutRecord(epoch)
+        yield InitialHistory(activation, ends[server], files[server], disks=(server,), doubt=doubt)
+
+
+def infer_activation(event: Base, epoch: int) -> Activated:
+    """Return an activation without supporters, at an event which shows that an epoch was established."""
+    return Activated(track=event.track, seq=event.seq, server=event.server, wall=event.wall, epoch=Hex(epoch))
 
 
 class InitialHistories:

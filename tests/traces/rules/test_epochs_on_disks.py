@@ -3,13 +3,15 @@
 import shutil
 from pathlib import Path
 from random import Random
+from struct import pack
 
 import pytest
 
 from tests.traces.outages import ServerLog, save
-from tests.traces.replica_files import Leader, write_file
+from tests.traces.replica_files import SESSIONS, Leader, write_file
 from zabcheck import validate
 from zabcheck.traces.results.status import Status
+from zabcheck.traces.rules.disks import log_tails
 
 RECORDINGS = Path(__file__).parents[2] / "data/busy"
 FAULTS = (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
@@ -20,6 +22,7 @@ class Disk:
 
     def __init__(self, random):
         self.random, self.logs, self.snapshots = random, [[]], {0}
+        self.epoch = None  # by default, the leader's last
 
     def apply(self, zxids):
         for zxid in zxids:
@@ -43,7 +46,7 @@ class Disk:
         for zxid in self.snapshots:
             leader.write_snapshot(home, zxid)
         for name in ("acceptedEpoch", "currentEpoch"):
-            write_file(home, name, str(leader.zxid >> 32).encode())
+            write_file(home, name, str(self.epoch or leader.zxid >> 32).encode())
 
 
 def write(leader, count):
@@ -141,6 +144,86 @@ def test_a_commit_that_a_later_epoch_omits_is_never_healthy(name, tmp_path):
     outcome = validate(save_disks(leader, map(parse_disk, texts), tmp_path))
     assert outcome.status is status
     assert [each.zxid for each in outcome.findings] == [first[counter - 1]]
+    assert (outcome.probably_lost is None) == outcome.has_lost
+    assert outcome.lost.copies
+
+
+# One server's log ends with these transactions. A number is a pause in seconds, and the other words are keys of
+# `commit_tail`. The expected loss ends at the transaction with the given position.
+TAILS = {
+    "set set create": (Status.HEALTHY, None),
+    "set open": (Status.HEALTHY, None),
+    "set open expire": (Status.HEALTHY, None),
+    "open other": (Status.HEALTHY, None),
+    "set 3600 set set": (Status.HEALTHY, None),
+    "set 29 set 30 set 30 set": (Status.HEALTHY, None),
+    "set 3600 expire 3600 open 3600 set 3600 expire": (Status.DATA_LOSS, 2),
+    "set 3600 expire 3600 expire": (Status.HEALTHY, None),
+    "set open other set set": (Status.DATA_LOSS, 1),
+    "open close": (Status.DATA_LOSS, 0),
+    "open create set": (Status.INCONCLUSIVE, 2),
+    "set 31 set 31 set 31 set": (Status.INCONCLUSIVE, 3),
+    "set " * 8: (Status.HEALTHY, None),
+    "set " * 9: (Status.INCONCLUSIVE, 8),
+    "set " * 40: (Status.INCONCLUSIVE, 39),
+}
+
+
+def commit_tail(leader, text):
+    operations = {
+        "open": lambda: (-10, pack(">i", 30_000)),
+        "create": lambda: leader.create(f"/n{leader.zxid:x}"),
+        **dict.fromkeys(("set", "other"), lambda: leader.set_data("/zookeeper", b"")),
+        **dict.fromkeys(("close", "expire"), lambda: leader.close_session(SESSIONS[1])),
+    }
+    millis = 0
+    for word in text.split():
+        if word.isdigit():
+            millis += 1000 * int(word)
+        else:
+            cxid = int(word not in ("open", "expire"))
+            yield leader.commit(operations[word](), SESSIONS[word != "other"], cxid, millis)
+
+
+@pytest.mark.parametrize("has_rejoined", [False, True])
+@pytest.mark.parametrize("text", TAILS)
+def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
+    text, has_rejoined, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(log_tails, "MAX_IN_FLIGHT", 8)
+    leader = Leader(has_digests=False)
+    kept, tail = write(leader, 5), [*commit_tail(leader, text)]
+    leader.start_epoch(kept[-1])
+    write(leader, 9)
+    disks = [
+        *map(
+            parse_disk,
+            ("1:1-5 2:1-9", "1:1-5 2:1-9", f"1:1-{5 + len(tail)}" + " | 2:4-9 S2:3" * has_rejoined),
+        )
+    ]
+    disks[2].epoch = 1 + has_rejoined
+    outcome, (status, position) = validate(save_disks(leader, disks, tmp_path)), TAILS[text]
+    assert outcome.status is status
+    assert [each.zxid for each in outcome.findings] == ([] if position is None else [tail[position]])
+
+
+@pytest.mark.parametrize(
+    ("last", "epochs", "is_lost"),
+    [("1:1-10 S1:8", (2, 2, 1), True), ("1:1-10", (2, 2, 1), False), ("1:1-10 S1:8", (2, 1, 1), False)],
+)
+def test_an_epoch_without_a_record_starts_from_the_logs_of_its_quorum(last, epochs, is_lost, tmp_path):
+    leader = Leader()
+    zxids, disks = write(leader, 10), [*map(parse_disk, ("1:1-5", "1:1-5", last))]
+    for disk, epoch in zip(disks, epochs, strict=True):
+        disk.epoch = epoch
+    outcome = validate(save_disks(leader, disks, tmp_path))
+    assert [each.zxid for each in outcome.findings] == [zxids[7]] * is_lost
+    assert bool(outcome.probably_lost) == is_lost
+    assert all(
+        each.znode_count == len(leader.trees[zxids[4]])
+        for each in outcome.replicas.replicas
+        if each.server == 1
+    )
 
 
 def get_comparisons(outcome):

@@ -24,12 +24,12 @@ def summarize(log, zxid):
     log.say("RateLogger", f"[5 times] Message: Digests are not matching. Value is Zxid. Last value:{zxid}")
 
 
-def restart(log, zxid, while_loading=lambda: None):
+def restart(log, zxid, while_loading=lambda: None, digest=1):
     log.second += 60
     log.start(zxid)
     election, log.lines[-2:] = log.lines[-2:], []
     while_loading()
-    log.say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {zxid:#x}, digest is 1")
+    log.say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {zxid:#x}, digest is {digest}")
     log.lines += election
 
 
@@ -98,6 +98,17 @@ def test_a_recovery_that_fails_neither_raises_nor_refutes_a_suspicion(has_earlie
     restart(log, ONE + 8, lambda: mismatch(log, ONE + 5))
     del log.lines[-3:]
     log.say("QuorumPeer", "Unable to load database on disk", "java.io.IOException: CRC check failed")
+    assert list_suspects(logs, tmp_path) == suspects
+
+
+@pytest.mark.parametrize(("disabled_on", "suspects"), [(None, []), (1, [1]), (2, [1]), (3, [])])
+def test_silence_refutes_nothing_if_the_server_or_its_leader_has_no_digests(disabled_on, suspects, tmp_path):
+    """With ``zookeeper.digest.enabled=false``, the digest of a loaded tree is 0."""
+    logs = serving(ONE + 1)
+    mismatch(logs[1], ONE + 5)
+    for sid, log in logs.items():
+        restart(log, ONE + 9, digest=int(sid != disabled_on))
+    elect(logs, 2, 2)
     assert list_suspects(logs, tmp_path) == suspects
 
 

@@ -7,7 +7,7 @@ log, the rule therefore only compares checksums and looks for gaps that no snaps
 server keeps a snapshot that it was sent, and ``PurgeTxnLog`` deletes older snapshots first.
 
 Zxids are contiguous within an epoch, so a history is summarized by its first and last record in each epoch. Beyond
-that, the rule only caches the checksums of zxids that some disk has not been read past yet.
+that, the rule keeps the last records of each run, and the checksums of zxids that some disk has not been read past.
 """
 
 from __future__ import annotations
@@ -56,6 +56,7 @@ from zabcheck.traces.results.details.doubts import (
 )
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.connections import PROPOSAL_TYPES
+from zabcheck.traces.rules.disks.log_tails import LogTail
 from zabcheck.traces.rules.disks.replay_plan import Span, find_links
 
 if TYPE_CHECKING:
@@ -105,6 +106,7 @@ class DiskHistory:
     snapshot_zxids: list[int] = field(default_factory=list)  # ascending; includes unreadable snapshots
     # The first and last record of each run of consecutive zxids, over the whole log.
     contiguous_ranges: list[tuple[Record, Record]] = field(default_factory=list)
+    tails: list[LogTail] = field(default_factory=list)  # of those runs; empty if the next epoch continues one
 
     @property
     def snapshot_zxid(self) -> int:
@@ -135,7 +137,7 @@ class DiskHistory:
 
     def find_unexplained_gap(self, zxid: int) -> tuple[Record, Record] | None:
         """Return the records on both sides of the gap that contains ``zxid``, unless `is_gap_explained`."""
-        index = bisect_left(self.contiguous_ranges, zxid, key=lambda records: records[1].zxid)
+        index = self._find_range(zxid)
         if not 0 < index < len(self.contiguous_ranges) or self.contiguous_ranges[index][0].zxid <= zxid:
             return None
         before, after = self.contiguous_ranges[index - 1][1], self.contiguous_ranges[index][0]
@@ -159,10 +161,24 @@ class DiskHistory:
 
     def extend_ranges(self, event: Record) -> None:
         """Add a record to `contiguous_ranges`, ignoring a zxid that does not advance the log."""
-        if not self.contiguous_ranges or event.zxid > self.contiguous_ranges[-1][1].zxid + 1:
+        last = self.contiguous_ranges[-1][1] if self.contiguous_ranges else None
+        if last is None or event.zxid > last.zxid + 1:
+            if last and get_counter(event.zxid) == 1 and not self.is_gap_explained(last, event):
+                self.tails[-1] = LogTail()
             self.contiguous_ranges.append((event, event))
-        elif event.zxid > self.contiguous_ranges[-1][1].zxid:
+            self.tails.append(LogTail())
+        elif event.zxid > last.zxid:
             self.contiguous_ranges[-1] = (self.contiguous_ranges[-1][0], event)
+        else:
+            return
+        self.tails[-1].add(event)
+
+    def list_tail(self, after: int, last: int) -> list[Record]:
+        """Return the last records above ``after`` of the run that ends at ``last``."""
+        return self.tails[self._find_range(last)].list_records(after, last)
+
+    def _find_range(self, zxid: int) -> int:
+        return bisect_left(self.contiguous_ranges, zxid, key=lambda records: records[1].zxid)
 
     def is_continued_by(self, run: RecordRun) -> bool:
         """Return whether a run directly follows the latest and highest record, in its file and epoch.
@@ -205,6 +221,12 @@ class DiskHistory:
             and (link.before or oldest < link.after)
             and not self.directory.has_damage_between(link.before, link.after)
         ]
+
+    def find_last_transaction(self) -> int:
+        """Return `last_zxid` or, for a snapshot that is named after the start of an epoch, the zxid before that."""
+        if self.last_record or self.snapshot is None:
+            return self.last_zxid
+        return find_snapshot_start(self.snapshot.zxid, self.snapshot.digest_zxid)
 
     def find_epoch_end(self, epoch: int) -> int | None:
         """Return the final zxid of an epoch, or ``None`` if no later epoch follows or the snapshot hides the end."""
@@ -404,6 +426,7 @@ class DiskConsistencyRule(Rule):
             history.record_count += run.length
             history.directory.logs[-1].runs[-1][1] = last.zxid
             history.contiguous_ranges[-1] = (history.contiguous_ranges[-1][0], last)
+            history.tails[-1].add(run)
             history.highest_zxid_read = run.last_zxid
             if last.zxid > history.snapshot_zxid:
                 self.context.record_passes(LOG_CONTIGUITY, run.length)

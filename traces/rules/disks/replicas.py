@@ -15,11 +15,12 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
+from math import inf
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.formats.disk import native
+from zabcheck.formats.disk import epoch_files, native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
@@ -120,6 +121,7 @@ class _Disk:
 
     snapshots: list[tuple[int, Source]]
     logs: list[Source]
+    current_epoch: int  # 0 if it is unknown
     runs: list[LogRun] = field(default_factory=list)
     links: list[Link] = field(default_factory=list)
 
@@ -137,7 +139,11 @@ class _Comparator:
         # Python trees share memory, so they are built in turn.
         self._thread_count = choose_thread_count(chain(*disks.values())) if tree_class is NativeTree else 1
         self._disks = {
-            server: _Disk(sort_by_zxid(files, "snapshot"), [log for _, log in sort_by_zxid(files, "log")])
+            server: _Disk(
+                sort_by_zxid(files, "snapshot"),
+                [log for _, log in sort_by_zxid(files, "log")],
+                _read_current_epoch(files),
+            )
             for server, files in sorted(disks.items())
         }
         self._acl_table = acl_table
@@ -242,9 +248,12 @@ class _Comparator:
     def _plan(self, target: int) -> dict[int, ReplayPlan]:
         """Return the plans of the pending servers that can be advanced to ``target``."""
         plans = {}
+        holders = (self._disks[server] for server, zxid in self._last_zxids.items() if zxid == target)
+        epoch = max(disk.current_epoch or inf for disk in holders)
         for server, snapshot in self._pending.items():
             # Deletions leave no zxid in a fuzzy snapshot, so stopping before the end of the server's log is unsound.
-            if self._last_zxids[server] <= target:
+            # And a server that has joined a later epoch than those with ``target`` will not get it from them.
+            if self._last_zxids[server] <= target and self._disks[server].current_epoch <= epoch:
                 span, links = (snapshot.start, snapshot.end), self._disks[server].links
                 plan = plan_replay(span, target, links, self._epoch_links, self._list_runs(server))
                 # A tree that is built only from the others' logs says nothing about the server.
@@ -328,6 +337,14 @@ class _Comparator:
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,
         )
+
+
+def _read_current_epoch(files: Sequence[Source]) -> int:
+    with suppress(UnreadableError):  # the rules report damage
+        return next(
+            (epoch_files.read_long(file) for file in files if file.basename == epoch_files.CURRENT_EPOCH), 0
+        )
+    return 0
 
 
 def _make_reporter(on_progress: Callable[[str], None], step: str, unit: str) -> Callable[[int], None]:

@@ -25,6 +25,7 @@ class Kind(StrEnum):
     RESTORE = "restore"
     DELETE_LOGS = "delete logs"
     EDIT = "edit the server list"
+    RECONFIG = "reconfig"
     PURGE = "purge"
 
 
@@ -58,7 +59,7 @@ class Action:
 
     def __str__(self) -> str:
         text = f"{self.kind} {list(self.servers)}"
-        if self.kind is Kind.EDIT:
+        if self.members:
             return f"{text} to {list(self.members)}"
         if self.kind is Kind.RESTORE:
             return f"{text} from action {self.backup}" + (f", server {self.source}" if self.source else "")
@@ -78,6 +79,8 @@ class OperatorPlan:
     """``None`` if the clients only create markers"""
     observer: int | None = None
     """the server that is an observer in every list that includes it"""
+    is_dynamic: bool = False
+    """whether the members change by reconfig"""
 
     def __str__(self) -> str:
         return f"seed {self.seed}"
@@ -91,6 +94,7 @@ class Operator:
         self.running: set[int] = set()
         self.actions: list[Action] = []
         self.weights = WEIGHTS
+        self.is_dynamic = False
         self.restart_chance = 0.7
         """of the servers whose disks have just been changed"""
         self._rng = rng
@@ -158,6 +162,9 @@ class Operator:
         else:
             new = set(rng.sample(sorted(old), size))
         self.members = new
+        if self.is_dynamic:
+            self._reconfigure(old, new)
+            return
         edited = new if rng.random() < 0.8 else self.choose(new) | (new - old)
         self.add(Kind.EDIT, edited, members=tuple(sorted(new)))
         if rng.random() < 0.7:
@@ -167,11 +174,23 @@ class Operator:
             self.halt(restarted)
             self.add(Kind.START, restarted)
 
+    def _reconfigure(self, old: set[int], new: set[int]) -> None:
+        """Start the joining servers, and send the new list to any running server. The request may fail."""
+        self.halt(new - old)
+        self.add(Kind.EDIT, new - old, members=tuple(sorted(new)))
+        self.add(Kind.START, new - old)
+        self.add(Kind.RECONFIG, self.running & old, members=tuple(sorted(new)))
+        if self._rng.random() < 0.7:
+            self.halt(old - new)
+
 
 def draw_plan(seed: int) -> OperatorPlan:
     rng = random.Random(f"operator {seed}")
     size, observer = rng.choice(((3, None), (3, None), (4, 4), (5, None)))
     operator = Operator(rng, size)
+    operator.is_dynamic = rng.random() < 0.3
+    if operator.is_dynamic:
+        operator.weights = WEIGHTS | {Kind.EDIT: 8}
     length = rng.randint(8, 12)
     while len(operator.actions) < length:
         operator.act()
@@ -188,4 +207,5 @@ def draw_plan(seed: int) -> OperatorPlan:
         final_members=tuple(sorted(operator.members)),
         mix=Mix(),
         observer=observer,
+        is_dynamic=operator.is_dynamic,
     )

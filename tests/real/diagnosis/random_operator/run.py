@@ -14,6 +14,8 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from kazoo.protocol.serialization import Reconfig
+
 from tests.real.diagnosis.cluster import Cluster, HarnessError, poll, require
 from tests.real.diagnosis.disk import contains, read_content, read_log
 from tests.real.diagnosis.observe import SUMMARY_NAME, save_observation
@@ -27,6 +29,7 @@ from tests.real.diagnosis.random_operator.truth import (
     Transaction,
     is_tracked,
 )
+from tests.real.diagnosis.session import open_session
 from tests.real.diagnosis.views import cut_logs, link_copy
 from tests.real.diagnosis.writes import MARKER
 
@@ -62,7 +65,9 @@ class Runner:
         settings = [f"maxSessionTimeout={SESSION_MILLIS}", f"snapCount={plan.snap_count}"]
         # Without this setting, a single voter would run in standalone mode, which has no epochs.
         settings.append("standaloneEnabled=false")
-        self.cluster = Cluster(job.scratch, list(job.ports), settings=settings, storage=plan.storage)
+        self.cluster = Cluster(
+            job.scratch, list(job.ports), settings=settings, is_dynamic=plan.is_dynamic, storage=plan.storage
+        )
         self.servers = {
             sid: self.cluster.add_server(self.release, is_observer=sid == plan.observer) for sid in ALL_IDS
         }
@@ -134,6 +139,18 @@ class Runner:
         for server in servers:
             server.stop(how)
 
+    def reconfigure(self, servers: Sequence[Server], members: Sequence[int]) -> None:
+        """Send the new list to each server in turn, until one accepts it."""
+        lines = ",".join(self.servers[sid].format_line(with_client=True) for sid in members)
+        for server in servers:
+            with suppress(OSError), open_session(server) as session:
+                session.call(Reconfig(None, None, lines, -1))
+                for client in self.running:
+                    voters = [sid for sid in members if sid != self.plan.observer]
+                    client.list_epochs()  # the earlier epochs keep their voters
+                    client.voters_at_start[-1] = self.voters[client.server.sid] = voters
+                return
+
     def change_files(self, index: int, action: Action, server: Server) -> None:
         backups = self.cluster.folder / "backups"
         if action.kind is Kind.EDIT:
@@ -159,10 +176,12 @@ class Runner:
             self.start(servers)
         elif action.kind in (Kind.STOP, Kind.KILL):
             self.halt(servers, signal.SIGTERM if action.kind is Kind.STOP else signal.SIGKILL)
+        elif action.kind is Kind.RECONFIG:
+            self.reconfigure(servers, action.members)
         else:
             for server in servers:
                 self.change_files(index, action, server)
-        if action.kind in (Kind.START, Kind.STOP, Kind.KILL):
+        if action.kind in (Kind.START, Kind.STOP, Kind.KILL, Kind.RECONFIG):
             time.sleep(0.5)  # the clients notice that their connections have ended
             self.settle(PATIENCE if index else 4 * FINAL_PATIENCE)
             self.cluster.mark_logs()
@@ -224,7 +243,7 @@ class Runner:
     def copy_evidence(self, server: Server, target: Path) -> None:
         """Copy a server's files in the layout of `zabcheck collect`, and note the transactions that they contain."""
         target.mkdir(parents=True)
-        for path in (server.log, server.home / "zoo.cfg", server.home / "data" / "myid"):
+        for path in (server.log, *server.home.glob("zoo.cfg*"), server.home / "data" / "myid"):
             shutil.copy2(path, target)
         for path in sorted({*server.data_dir.glob("*"), *server.list_logs()}):
             (target / "version-2").mkdir(exist_ok=True)

@@ -1,0 +1,76 @@
+"""Decides whether the last records of an epoch on one disk can all have been in flight.
+
+A server logs a proposal before it is committed, so a later epoch may omit the end of a log. But a client can use a
+session only after the commit that created it, and a leader without a quorum soon stops proposing.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from itertools import pairwise
+from typing import TYPE_CHECKING, cast
+
+from zabcheck.formats.transactions import get_type_name
+from zabcheck.traces.readers.disks.record_runs import expand_runs
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.event import Record
+    from zabcheck.traces.readers.disks.record_runs import RecordRun
+
+# Five times the default ``globalOutstandingLimit``, which each connection may exceed by one request.
+MAX_IN_FLIGHT = 5000
+# Six times the usual ``syncLimit``.
+MAX_SECONDS_IN_FLIGHT = 60
+# A local session is upgraded without waiting for the commit. The next request then tries to create an ephemeral.
+MAY_FOLLOW_UPGRADE = ("create", "create2", "multi", "error")
+
+
+class LogTail:
+    """The end of a run of consecutive zxids: at least one record more than can be in flight, if there are so many."""
+
+    def __init__(self) -> None:
+        self._parts: deque[Record | RecordRun] = deque()
+
+    def add(self, part: Record | RecordRun) -> None:
+        self._parts.append(part)
+        while len(self._parts) > 1 and self._parts[1].zxid < part.zxid - MAX_IN_FLIGHT:
+            self._parts.popleft()
+
+    def list_records(self, after: int, last: int) -> list[Record]:
+        zxids = range(max(after + 1, last - MAX_IN_FLIGHT), last + 1)
+        records = cast("Iterator[Record]", expand_runs(self._parts, zxids))
+        return [record for record in records if record.zxid in zxids]
+
+
+def find_used_session(records: Sequence[Record]) -> tuple[Record, Record] | None:
+    """Return the last createSession whose commit the first request of its client proves, and that request."""
+    uses = (use for use in _list_first_uses(records) if not _has_type(use[1], *MAY_FOLLOW_UPGRADE))
+    return max(uses, key=lambda use: use[0].zxid, default=None)
+
+
+def suggests_commits(records: Sequence[Record]) -> bool:
+    """Return whether proposals in flight are unlikely to look like these records."""
+    times = (record.wall for record in records if record.cxid and record.wall is not None)
+    # The longest interval may be a pause of the leader, or a step of its clock.
+    intervals = sorted(max(later - earlier, 0) for earlier, later in pairwise(times))[:-1]
+    return (
+        len(records) > MAX_IN_FLIGHT
+        or sum(intervals) > MAX_SECONDS_IN_FLIGHT
+        or any(_list_first_uses(records))
+    )
+
+
+def _list_first_uses(records: Sequence[Record]) -> Iterator[tuple[Record, Record]]:
+    """Yield each createSession with the first request of its client. A server's own requests have the cxid 0."""
+    created: dict[int | None, Record] = {}
+    for record in records:
+        if _has_type(record, "createSession"):
+            created[record.session] = record
+        elif record.cxid and record.session in created:
+            yield created.pop(record.session), record
+
+
+def _has_type(record: Record, *names: str) -> bool:
+    return get_type_name(record.type or 0) in names
