@@ -7,6 +7,7 @@ lower one was elected by servers that lost their data. The logs need not show th
 from __future__ import annotations
 
 import re
+from math import inf
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.server_reports import ServerReport
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 STALE_LEADER_PATTERN = re.compile(r"Leaders epoch, ([0-9a-f]{1,16}) is less than accepted epoch")
@@ -60,6 +63,34 @@ def find_only_copy_on_disk(disks: Mapping[int, DiskHistory], members: RecordedEn
     empty = find_empty_quorum(disks, members)
     epoch = max(empty.values(), default=0)
     return tuple(sorted(sid for sid, disk in disks.items() if empty and get_epoch(disk.last_zxid) > epoch))
+
+
+def find_ahead_of_leader(
+    incident: Incident, disks: Mapping[int, DiskHistory], reports: Mapping[int, ServerReport]
+) -> tuple[int, ...]:
+    """Return the servers that had more of the leader's epoch than the leader had at a later time.
+
+    A quorum that is restored from a backup can establish an epoch again. The times of records are all from their
+    leader's clock. That of a probe may be from another, so it counts only for a server that is known to be down.
+    """
+    if incident.leader is None or incident.leader not in disks:
+        return ()
+    own, probe = disks[incident.leader], reports.get(incident.leader)
+    last_zxid, logged = (
+        own.last_zxid,
+        (own.contiguous_ranges[-1][1].wall or 0) if own.contiguous_ranges else 0,
+    )
+    probed = logged
+    if probe and probe.zxid:
+        last_zxid, probed = max(last_zxid, probe.zxid), max(logged, probe.utc_time or inf)
+    return tuple(
+        sid
+        for sid, disk in sorted(disks.items())
+        if disk.contiguous_ranges
+        and (last := disk.contiguous_ranges[-1][1]).zxid > last_zxid
+        and get_epoch(last.zxid) == get_epoch(last_zxid)
+        and (last.wall or 0) < (probed if sid in incident.down else logged)
+    )
 
 
 def find_empty_quorum(disks: Mapping[int, DiskHistory], members: RecordedEnsemble) -> dict[int, int]:

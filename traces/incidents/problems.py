@@ -10,6 +10,7 @@ from zabcheck.traces.history.probes import list_unanswered
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.incidents.availability import MAX_JOIN_ATTEMPTS
 from zabcheck.traces.incidents.only_copy import (
+    find_ahead_of_leader,
     find_detached_quorum,
     find_empty_quorum,
     find_only_copy_on_disk,
@@ -88,10 +89,15 @@ def list_probe_problems(
     incident: Incident | None,
     histories: Mapping[int, ServerHistory],
     reports: Mapping[int, ServerReport],
+    disks: Mapping[int, DiskHistory],
     members: RecordedEnsemble,
 ) -> Iterator[Problem]:
-    """Yield a problem if the logs end with a leader, but it or a quorum may have frozen since."""
-    if incident is None or incident.leader is None or not (silent := list_unanswered(histories, reports)):
+    """Yield a problem if the leader lacks part of its epoch, or if it or a quorum may have frozen since the logs."""
+    if incident is None or incident.leader is None:
+        return
+    if not incident.loss and (holders := find_ahead_of_leader(incident, disks, reports)):
+        yield Problem(ProblemKind.ONLY_COPY, holders)
+    if not (silent := list_unanswered(histories, reports)):
         return
     if incident.leader in silent or not members.is_quorum(
         frozenset(members.voters) - silent - {*incident.down}

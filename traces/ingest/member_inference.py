@@ -54,7 +54,9 @@ def infer_members(
         voters = frozenset(s.sid for s in ensemble.voters)
         observers = frozenset(s.sid for s in ensemble.observers)
         members = build_recorded_ensemble(voters, observers, ensemble.quorums, release_name)
-        return replace(members, may_use_oracle=ensemble.has_oracle)
+        return replace(
+            members, may_use_oracle=ensemble.has_oracle, upgrades_sessions=ensemble.upgrades_sessions
+        )
     if header is not None and header.model is not None:
         return build_recorded_ensemble(
             frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=release_name

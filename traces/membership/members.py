@@ -33,6 +33,8 @@ class RecordedEnsemble(Scope):
     config_history: ConfigHistory | None = field(default=None, kw_only=True)
     # Whether ``oraclePath`` is set, or cannot be excluded for a pair of voters.
     may_use_oracle: bool = field(default=False, kw_only=True)
+    # Whether local sessions can be upgraded; ``None`` without a zoo.cfg.
+    upgrades_sessions: bool | None = field(default=None, kw_only=True)
     # Whether `release` is the default, because neither the user nor a log names one.
     is_release_assumed: bool = field(default=False, kw_only=True)
     # Whether the user named `release`, which then replaces the one in each server's log.

@@ -21,7 +21,7 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.results.details.doubts import CommitUnproven, LongLogTail
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.disks.log_tails import find_used_session, suggests_commits
+from zabcheck.traces.rules.disks.log_tails import exceeds_flight_limits, find_used_session
 from zabcheck.traces.rules.observations import Proof
 
 if TYPE_CHECKING:
@@ -104,9 +104,10 @@ class CommitTracker(Rule):
             commits[numbering, zxid] = Commit(zxid, (reply,), numbering, needs_quorum=True)
         last_stated = {(numbering, get_epoch(zxid)): zxid for numbering, zxid in sorted(commits)}
         unproven: list[Commit] = []
-        for epoch, observations in self._observations.by_epoch.items():
+        by_epoch = self._observations.by_epoch
+        for epoch in dict.fromkeys((*by_epoch, *self._observations.log_ends)):
             last = last_stated.get((epoch.numbering, epoch.number), 0)
-            derived = [*self._derive_commits(epoch, observations)]
+            derived = [*self._derive_commits(epoch, by_epoch.get(epoch, []))]
             for commit in derived:
                 if not commit.doubt and commit.zxid > last:
                     commits[epoch.numbering, commit.zxid], last = commit, commit.zxid
@@ -151,8 +152,9 @@ class CommitTracker(Rule):
             if holders and self._excludes_interrupted_diff(epoch, holders, observations):
                 yield _build_commit(epoch, holders)
         yield from self._list_omitted_snapshots(epoch, observations)
-        yield from self._list_omitted_tails(epoch, observations)
-        yield from self._list_unproven_commits(epoch, observations)
+        yield from self._list_omitted_tails(epoch)
+        if observations:
+            yield from self._list_unproven_commits(epoch, observations)
 
     def _list_omitted_snapshots(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
         """Yield the transactions that a later epoch omits, although a snapshot has them.
@@ -175,19 +177,19 @@ class CommitTracker(Rule):
                 )
                 yield _build_commit(epoch, [each])._replace(doubt=doubt)
 
-    def _list_omitted_tails(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
+    def _list_omitted_tails(self, epoch: Epoch) -> Iterator[Commit]:
         """Yield the commits that the end of one log shows or suggests, if a later epoch omits that end."""
-        disks = self._disk_rule.get_final_histories()
-        for each in observations:
-            if isinstance(each.event, Record) and (
-                omitting := self._order.find_omitting(each.zxid, epoch.numbering)
-            ):
-                tail = disks[each.server].list_tail(omitting.zxid, each.zxid)
-                if used := find_used_session(tail):
+        disks, upgrades = self._disk_rule.get_final_histories(), self.members.upgrades_sessions
+        for end in self._observations.log_ends.get(epoch, ()):
+            if omitting := self._order.find_omitting(end.zxid, epoch.numbering):
+                tail = disks[sid := end.server or 0].list_tail(omitting.zxid, end.zxid)
+                if used := find_used_session(tail, may_upgrade=upgrades is not False):
                     yield Commit(int(used[0].zxid), used, epoch.numbering, is_independent=False)
-                elif suggests_commits(tail):
-                    doubt = LongLogTail(frozenset({each.server}), frozenset(), is_disk_replaced=False)
-                    yield _build_commit(epoch, [each])._replace(doubt=doubt)
+                elif exceeds_flight_limits(tail) or (
+                    not upgrades and find_used_session(tail, may_upgrade=False)
+                ):
+                    doubt = LongLogTail(frozenset({sid}), frozenset(), is_disk_replaced=False)
+                    yield Commit(int(end.zxid), (end,), epoch.numbering, is_independent=False, doubt=doubt)
 
     def _find_quorum(
         self, epoch: Epoch, observations: Iterable[Observation], assumed: frozenset[int] = frozenset()

@@ -267,7 +267,7 @@ class EpochOrder(Rule):
             disks, members = self._disk_rule.get_final_histories().values(), self.members.for_zxid(UNSET)
             on_disks = (
                 *list_histories_on_disks(disks),
-                *list_history_without_record(disks, members.is_quorum),
+                *list_history_without_record(disks, members),
             )
             histories[0] += (history for history in on_disks if history.epoch not in epochs)
         return list(map(InitialHistories, histories))

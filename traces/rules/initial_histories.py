@@ -18,9 +18,10 @@ from zabcheck.traces.results.details.doubts import EpochWithoutRecord, Uncovered
 from zabcheck.traces.rules.disks.replay_plan import select_epoch_links
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator
 
     from zabcheck.traces.event import Base
+    from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory, EpochStart
 
@@ -85,16 +86,20 @@ def list_histories_on_disks(disks: Collection[DiskHistory]) -> Iterator[InitialH
 
 
 def list_history_without_record(
-    disks: Collection[DiskHistory], is_quorum: Callable[[frozenset[int]], bool]
+    disks: Collection[DiskHistory], members: RecordedEnsemble
 ) -> Iterator[InitialHistory]:
-    """Yield the initial history of the last epoch, if a quorum has stored that epoch and no disk has a record of it."""
+    """Yield the initial history of the last epoch, if a quorum may have stored it and no disk has a record of it."""
     files = {disk.server: disk.epoch_files for disk in disks if disk.epoch_files}
     epoch = max((each.current or 0 for each in files.values()), default=0)
     ends = {disk.server: disk.find_last_transaction() for disk in disks}
     joined = sorted(sid for sid, each in files.items() if each.current == epoch)
     known = [sid for sid in joined if get_epoch(ends[sid]) < epoch]
     has_record = any(zxid > make_zxid(epoch) for zxid in ends.values())
-    if known and not has_record and is_quorum(frozenset(joined)):
+    if (
+        known
+        and not has_record
+        and members.is_quorum(frozenset(members.voters).difference(ends).union(joined))
+    ):
         server = max(known, key=ends.__getitem__)
         activation, doubt = infer_activation(files[server], epoch), EpochWithoutRecord(epoch)
         yield InitialHistory(activation, ends[server], files[server], disks=(server,), doubt=doubt)

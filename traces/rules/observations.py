@@ -26,6 +26,7 @@ from zabcheck.traces.event import (
     Started,
     SyncInputs,
     SyncReceived,
+    UptodateReceived,
 )
 from zabcheck.traces.history.server import State
 from zabcheck.traces.membership.members import is_unset
@@ -97,6 +98,7 @@ class Observations(Rule):
             Applied: self._on_applied,
             SyncInputs: self._on_sync_inputs,
             SyncReceived: self._on_sync_received,
+            UptodateReceived: self._on_uptodate,
         }
 
     def _on_election_began(self, event: ElectionBegan) -> None:
@@ -115,21 +117,21 @@ class Observations(Rule):
             self._observe(event, event.zxid, Proof.LOGGED)
 
     def _on_first_proposal(self, event: FirstProposal) -> None:
-        """Record the proposal for the follower and its leader.
-
-        It also shows whether the leader synchronized the server within its own epoch.
-        """
+        """Record the proposal for the follower and its leader. It shows the epoch, if the log has not named that."""
         self._observe(event, event.zxid, Proof.RECEIVED)
         history = self.context.histories.get(event.server)
-        if history.is_serving and (leader := history.current.leader) is not None:
-            self._observe(event, event.zxid, Proof.RECEIVED, leader)
-        sync = history.find(SyncReceived, unless=(Started, ElectionBegan))
-        if (
-            history.is_serving
-            and sync
-            and sync.mode != "trunc"
-            and get_epoch(sync.zxid) == get_epoch(event.zxid)
-        ):
+        if history.is_serving:
+            self._observe_synchronization(event, get_epoch(event.zxid))
+            if (leader := history.current.leader) is not None:
+                self._observe(event, event.zxid, Proof.RECEIVED, leader)
+
+    def _on_uptodate(self, event: UptodateReceived) -> None:
+        self._observe_synchronization(event, self.context.histories.get(event.server).current.epoch)
+
+    def _observe_synchronization(self, event: Base, epoch: int | None) -> None:
+        """Record the zxid to which a leader synchronized a serving learner, if that is of the leader's epoch."""
+        sync = self.context.histories.get(event.server).find(SyncReceived, unless=(Started, ElectionBegan))
+        if sync and sync.mode != "trunc" and get_epoch(sync.zxid) == epoch:
             self._observe(sync, sync.zxid, Proof.APPLIED)
 
     def _on_snapshot_taken(self, event: SnapshotTaken) -> None:
@@ -229,6 +231,15 @@ class Observations(Rule):
         for each in sorted(observations, key=lambda each: each[:3], reverse=True):
             groups[self._order.find_epoch(each.zxid, each.event, each.server, each.time)].append(each)
         return groups
+
+    @cached_property
+    def log_ends(self) -> dict[Epoch, list[Record]]:
+        """The end of each run of records, even if a DIFF brought it. Read it only after the last event."""
+        ends = defaultdict(list)
+        for sid, disk in self._disk_rule.get_final_histories().items():
+            for _, last in disk.contiguous_ranges:
+                ends[self._order.find_epoch(last.zxid, last, sid, inf)].append(last)
+        return ends
 
     def has_voted_with(self, sid: int, zxid: int) -> bool:
         """Return whether a server's last process took a transaction through an election, without reloading it."""

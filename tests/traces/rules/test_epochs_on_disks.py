@@ -7,7 +7,7 @@ from struct import pack
 
 import pytest
 
-from tests.traces.outages import ServerLog, save
+from tests.traces.outages import ZOO_CFG, ServerLog, save
 from tests.traces.replica_files import SESSIONS, Leader, write_file
 from zabcheck import validate
 from zabcheck.traces.results.status import Status
@@ -161,7 +161,8 @@ TAILS = {
     "set 3600 expire 3600 expire": (Status.HEALTHY, None),
     "set open other set set": (Status.DATA_LOSS, 1),
     "open close": (Status.DATA_LOSS, 0),
-    "open create set": (Status.INCONCLUSIVE, 2),
+    "open create set": (Status.DATA_LOSS, 0),
+    "expire " * 12: (Status.HEALTHY, None),
     "set 31 set 31 set 31 set": (Status.INCONCLUSIVE, 3),
     "set " * 8: (Status.HEALTHY, None),
     "set " * 9: (Status.INCONCLUSIVE, 8),
@@ -172,7 +173,7 @@ TAILS = {
 def commit_tail(leader, text):
     operations = {
         "open": lambda: (-10, pack(">i", 30_000)),
-        "create": lambda: leader.create(f"/n{leader.zxid:x}"),
+        **dict.fromkeys(("create", "create0"), lambda: leader.create(f"/n{leader.zxid:x}")),
         **dict.fromkeys(("set", "other"), lambda: leader.set_data("/zookeeper", b"")),
         **dict.fromkeys(("close", "expire"), lambda: leader.close_session(SESSIONS[1])),
     }
@@ -181,16 +182,12 @@ def commit_tail(leader, text):
         if word.isdigit():
             millis += 1000 * int(word)
         else:
-            cxid = int(word not in ("open", "expire"))
+            cxid = int(word not in ("open", "expire", "create0"))
             yield leader.commit(operations[word](), SESSIONS[word != "other"], cxid, millis)
 
 
-@pytest.mark.parametrize("has_rejoined", [False, True])
-@pytest.mark.parametrize("text", TAILS)
-def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
-    text, has_rejoined, tmp_path, monkeypatch
-):
-    monkeypatch.setattr(log_tails, "MAX_IN_FLIGHT", 8)
+def save_tail(text, folder, *, has_rejoined=False):
+    """Write disks on which epoch 2 omits these transactions of server 3, and return the recording and their zxids."""
     leader = Leader(has_digests=False)
     kept, tail = write(leader, 5), [*commit_tail(leader, text)]
     leader.start_epoch(kept[-1])
@@ -202,9 +199,78 @@ def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
         )
     ]
     disks[2].epoch = 1 + has_rejoined
-    outcome, (status, position) = validate(save_disks(leader, disks, tmp_path)), TAILS[text]
+    return save_disks(leader, disks, folder), tail
+
+
+@pytest.mark.parametrize("has_rejoined", [False, True])
+@pytest.mark.parametrize("text", TAILS)
+def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
+    text, has_rejoined, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(log_tails, "MAX_IN_FLIGHT", 8)
+    monkeypatch.setattr(log_tails, "KEPT_RECORDS", 16)
+    folder, tail = save_tail(text, tmp_path, has_rejoined=has_rejoined)
+    outcome, (status, position) = validate(folder), TAILS[text]
     assert outcome.status is status
     assert [each.zxid for each in outcome.findings] == ([] if position is None else [tail[position]])
+
+
+@pytest.mark.parametrize(
+    ("text", "upgrading", "status"),
+    [
+        ("open create set", "true", Status.HEALTHY),
+        ("open create0 set", "true", Status.HEALTHY),
+        ("open set", "true", Status.DATA_LOSS),
+        ("open create set", "false", Status.DATA_LOSS),
+        ("open create set", None, Status.INCONCLUSIVE),
+    ],
+)
+def test_the_upgrade_of_a_local_session_proves_no_commit(text, upgrading, status, tmp_path):
+    folder, _ = save_tail(text, tmp_path)
+    if upgrading:
+        (folder / "zoo.cfg").write_text(f"{ZOO_CFG}localSessionsUpgradingEnabled={upgrading}\n")
+    else:
+        (folder / "zoo.cfg").unlink()
+    assert validate(folder).status is status
+
+
+@pytest.mark.parametrize(("text", "names_epoch"), [("open set", False), ("set set", True)])
+def test_commits_that_a_diff_brought_are_not_lost_unnoticed(text, names_epoch, tmp_path):
+    folder, tail = save_tail(text, tmp_path)
+    log = ServerLog(3)
+    log.start(tail[0] - 1)
+    log.follow(diff=tail[-1])
+    if names_epoch:
+        log.say("Learner", "Set the current epoch to 1")
+        log.lines[-2:] = reversed(log.lines[-2:])
+    (folder / "s3/zookeeper.log").write_text("".join(log.lines))
+    assert [each.until for each in validate(folder).losses] == [tail[names_epoch]]
+
+
+@pytest.mark.parametrize(
+    ("delay", "probed", "is_down", "is_lost"),
+    [
+        (1000, None, False, True),
+        (0, None, False, False),
+        (0, "2026-03-01 04:00:00", True, True),
+        (0, "2026-03-01 04:00:00", False, False),
+        (0, "1970-01-02 04:00:00", True, False),
+    ],
+)
+def test_a_leader_that_later_had_less_of_its_epoch_has_lost_it(delay, probed, is_down, is_lost, tmp_path):
+    """Server 3 has purged the zxids that the others have. Their last record is ``delay`` milliseconds late."""
+    leader = Leader(has_digests=False)
+    write(leader, 2)
+    leader.commit(leader.create("/late"), delay=delay)
+    write(leader, 7)
+    folder = save_disks(leader, map(parse_disk, ("1:1-3", "1:1-3", "- 1:6-10 S1:8")), tmp_path)
+    header = f"# srvr localhost:2181 at {probed or '1970-01-02 04:00:00'} +0000\n"
+    for sid, mode in ((1, "leader"), (2, "follower")):
+        response = f"Zookeeper version: 3.8.0\nZxid: 0x100000003\nMode: {mode}\n"
+        (folder / f"s{sid}/srvr.txt").write_text(header + response)
+    if is_down:
+        (folder / "s3/srvr.txt").write_text(f"{header}# failed: Connection refused\n")
+    assert [each.still_on for each in validate(folder).losses] == [(3,)] * is_lost
 
 
 @pytest.mark.parametrize(
@@ -256,3 +322,14 @@ def test_a_replica_is_not_advanced_with_another_history():
     assert [each.znode_count for each in replicas.replicas] == [7, 7, 104]
     assert sum(each.missing_on == (1, 2) for each in replicas.differences) >= 97
     assert (replicas.has_two_histories, replicas.difference_count, replicas.odd_servers) == (True, 104, (3,))
+
+
+def test_a_stopped_leader_is_compared_without_the_end_that_an_epoch_without_a_record_omits(tmp_path):
+    leader = Leader(has_digests=False)
+    zxids, disks = write(leader, 6), [*map(parse_disk, ("1:1-5", "1:1-5", "1:1-6"))]
+    for disk, epoch in zip(disks, (2, 2, 1), strict=True):
+        disk.epoch = epoch
+    folder = save_disks(leader, disks, tmp_path)
+    leader.write_snapshot(folder / "s3", zxids[2], leader.trees[zxids[1]])
+    replicas = validate(folder).replicas
+    assert (replicas.zxid, replicas.odd_servers, replicas.has_discarded_tail(3)) == (zxids[4], (3,), True)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 # Five times the default ``globalOutstandingLimit``, which each connection may exceed by one request.
 MAX_IN_FLIGHT = 5000
+KEPT_RECORDS = 2 * MAX_IN_FLIGHT
 # Six times the usual ``syncLimit``.
 MAX_SECONDS_IN_FLIGHT = 60
 # A local session is upgraded without waiting for the commit. The next request then tries to create an ephemeral.
@@ -28,48 +29,46 @@ MAY_FOLLOW_UPGRADE = ("create", "create2", "multi", "error")
 
 
 class LogTail:
-    """The end of a run of consecutive zxids: at least one record more than can be in flight, if there are so many."""
+    """The last `KEPT_RECORDS` of a run of consecutive zxids."""
 
     def __init__(self) -> None:
         self._parts: deque[Record | RecordRun] = deque()
 
     def add(self, part: Record | RecordRun) -> None:
         self._parts.append(part)
-        while len(self._parts) > 1 and self._parts[1].zxid < part.zxid - MAX_IN_FLIGHT:
+        while len(self._parts) > 1 and self._parts[1].zxid <= part.zxid - KEPT_RECORDS:
             self._parts.popleft()
 
     def list_records(self, after: int, last: int) -> list[Record]:
-        zxids = range(max(after + 1, last - MAX_IN_FLIGHT), last + 1)
+        zxids = range(max(after, last - KEPT_RECORDS) + 1, last + 1)
         records = cast("Iterator[Record]", expand_runs(self._parts, zxids))
         return [record for record in records if record.zxid in zxids]
 
 
-def find_used_session(records: Sequence[Record]) -> tuple[Record, Record] | None:
+def find_used_session(records: Sequence[Record], *, may_upgrade: bool) -> tuple[Record, Record] | None:
     """Return the last createSession whose commit the first request of its client proves, and that request."""
-    uses = (use for use in _list_first_uses(records) if not _has_type(use[1], *MAY_FOLLOW_UPGRADE))
-    return max(uses, key=lambda use: use[0].zxid, default=None)
-
-
-def suggests_commits(records: Sequence[Record]) -> bool:
-    """Return whether proposals in flight are unlikely to look like these records."""
-    times = (record.wall for record in records if record.cxid and record.wall is not None)
-    # The longest interval may be a pause of the leader, or a step of its clock.
-    intervals = sorted(max(later - earlier, 0) for earlier, later in pairwise(times))[:-1]
-    return (
-        len(records) > MAX_IN_FLIGHT
-        or sum(intervals) > MAX_SECONDS_IN_FLIGHT
-        or any(_list_first_uses(records))
-    )
-
-
-def _list_first_uses(records: Sequence[Record]) -> Iterator[tuple[Record, Record]]:
-    """Yield each createSession with the first request of its client. A server's own requests have the cxid 0."""
     created: dict[int | None, Record] = {}
+    uses = []
     for record in records:
         if _has_type(record, "createSession"):
             created[record.session] = record
-        elif record.cxid and record.session in created:
-            yield created.pop(record.session), record
+        elif _is_request(record) and (creation := created.pop(record.session, None)):
+            uses.append((creation, record))
+    proofs = (use for use in uses if not (may_upgrade and _has_type(use[1], *MAY_FOLLOW_UPGRADE)))
+    return max(proofs, key=lambda use: use[0].zxid, default=None)
+
+
+def exceeds_flight_limits(records: Sequence[Record]) -> bool:
+    """Return whether the clients' requests are too many, or span too long, to have all been in flight."""
+    times = [record.wall or 0 for record in records if _is_request(record)]
+    # The longest interval may be a pause of the leader, or a step of its clock.
+    intervals = sorted(max(later - earlier, 0) for earlier, later in pairwise(times))[:-1]
+    return len(times) > MAX_IN_FLIGHT or sum(intervals) > MAX_SECONDS_IN_FLIGHT
+
+
+def _is_request(record: Record) -> bool:
+    """Return whether a client sent a transaction within its session. A server's own ones have the cxid 0."""
+    return bool(record.cxid) or not _has_type(record, "createSession", "closeSession", "deleteContainer")
 
 
 def _has_type(record: Record, *names: str) -> bool:

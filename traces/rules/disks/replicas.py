@@ -1,6 +1,6 @@
 """Rebuilds the servers' data trees at a common zxid and compares them.
 
-The common zxid is the highest that a server has logged. A server that lags, or was copied earlier, is advanced with
+The common zxid is that of the best vote. A server that lags, or was copied earlier, is advanced with
 the others' logs, and its uncommitted tail is skipped, as in synchronization with DIFF and TRUNC. Going back instead is
 impossible: a snapshot cannot be undone, and a fuzzy one may reflect transactions that the copy of its server's log
 does not have yet. Applying uncommitted transactions is harmless, since all trees get the same ones.
@@ -15,9 +15,8 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
-from math import inf
 from operator import attrgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.disk import epoch_files, native
@@ -126,6 +125,13 @@ class _Disk:
     links: list[Link] = field(default_factory=list)
 
 
+class _Vote(NamedTuple):
+    """The end of a server's history, ordered as in an election."""
+
+    epoch: int
+    zxid: int
+
+
 class _Comparator:
     """The state of one comparison."""
 
@@ -149,7 +155,7 @@ class _Comparator:
         self._acl_table = acl_table
         # The servers that are neither rebuilt nor skipped yet.
         self._pending: dict[int, LoadedSnapshot] = {}
-        self._last_zxids: dict[int, int] = {}
+        self._votes: dict[int, _Vote] = {}
         self._epoch_links: dict[int, Link] = {}
         self._skipped: dict[int, SkipReason] = {}
         self._mismatches: list[DigestMismatch] = []
@@ -163,13 +169,13 @@ class _Comparator:
         self._load()
         groups = []
         while self._pending:
-            targets = sorted({self._last_zxids[server] for server in self._pending}, reverse=True)
-            target, plans = max(((zxid, self._plan(zxid)) for zxid in targets), key=lambda item: len(item[1]))
+            targets = sorted({self._votes[server] for server in self._pending}, reverse=True)
+            target, plans = max(((vote, self._plan(vote)) for vote in targets), key=lambda item: len(item[1]))
             if not plans:
                 self._skipped |= dict.fromkeys(self._pending, SkipReason.INCOMPLETE_LOG)
                 break
             if trees := self._rebuild(plans):
-                groups.append(self._compare_group(target, trees))
+                groups.append(self._compare_group(target.zxid, trees))
         # Groups are in order of size, and `max` returns the first of equals.
         result = max(groups, key=lambda group: group.difference_count > 0, default=ReplicaComparison())
         for group in groups:
@@ -192,6 +198,7 @@ class _Comparator:
         if from_empty or any(disk.snapshots for disk in self._disks.values()):
             map_in_threads(self._index_logs, servers, report_progress, self._thread_count)
         map_in_threads(self._load_newest_snapshot, servers, report_progress, self._thread_count)
+        has_epochs = all(disk.current_epoch for disk in self._disks.values() if disk.logs)
         for server, disk in self._disks.items():
             snapshot = self._pending.pop(server, None)
             if snapshot is None and server in from_empty:
@@ -206,7 +213,8 @@ class _Comparator:
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
                 )
             elif last_zxid := max([snapshot.start, *(run.last for run in disk.runs)]):
-                self._pending[server], self._last_zxids[server] = snapshot, last_zxid
+                epoch = max(get_epoch(last_zxid), disk.current_epoch * has_epochs)
+                self._pending[server], self._votes[server] = snapshot, _Vote(epoch, last_zxid)
                 self._skipped.pop(server, None)
             else:
                 self._skipped.setdefault(server, SkipReason.EMPTY)
@@ -245,17 +253,15 @@ class _Comparator:
         others = (run for other, disk in self._disks.items() if other != server for run in disk.runs)
         return [*self._disks[server].runs, *others]
 
-    def _plan(self, target: int) -> dict[int, ReplayPlan]:
+    def _plan(self, target: _Vote) -> dict[int, ReplayPlan]:
         """Return the plans of the pending servers that can be advanced to ``target``."""
         plans = {}
-        holders = (self._disks[server] for server, zxid in self._last_zxids.items() if zxid == target)
-        epoch = max(disk.current_epoch or inf for disk in holders)
         for server, snapshot in self._pending.items():
-            # Deletions leave no zxid in a fuzzy snapshot, so stopping before the end of the server's log is unsound.
-            # And a server that has joined a later epoch than those with ``target`` will not get it from them.
-            if self._last_zxids[server] <= target and self._disks[server].current_epoch <= epoch:
+            # Deletions leave no zxid in a fuzzy snapshot, so a replay must reach the end of the server's log, unless a
+            # later epoch omits that end.
+            if self._votes[server] <= target:
                 span, links = (snapshot.start, snapshot.end), self._disks[server].links
-                plan = plan_replay(span, target, links, self._epoch_links, self._list_runs(server))
+                plan = plan_replay(span, target.zxid, links, self._epoch_links, self._list_runs(server))
                 # A tree that is built only from the others' logs says nothing about the server.
                 if plan and (snapshot.start or plan.reads_any(self._disks[server].logs)):
                     plans[server] = plan
@@ -326,7 +332,7 @@ class _Comparator:
         )
 
     def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
-        last_zxid = self._last_zxids[rebuilt.server]
+        last_zxid = self._votes[rebuilt.server].zxid
         return Replica(
             rebuilt.server,
             Hex(last_zxid),

@@ -48,6 +48,8 @@ class EnsembleConfig:
     warnings: tuple[str, ...] = ()
     # Whether ``oraclePath`` is set.
     has_oracle: bool = False
+    # ``localSessionsUpgradingEnabled``; ``None`` for a dynamic file that is read without its zoo.cfg.
+    upgrades_sessions: bool | None = None
 
     def find_server(self, sid: int) -> QuorumServer | None:
         """Return the voter or observer with this id, if there is one."""

@@ -58,7 +58,9 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
     voters = {s.sid: lines[s.sid] for s in servers if not s.is_observer}
     standalone_enabled = static.get("standaloneEnabled")
     # A dynamic file read on its own is not assumed standalone: its zoo.cfg may set standaloneEnabled=false.
-    standalone = standalone_enabled.parse_bool() if standalone_enabled else ".dynamic" not in path.name
+    is_static = ".dynamic" not in path.name
+    standalone = standalone_enabled.parse_bool() if standalone_enabled else is_static
+    upgrading = static.get("localSessionsUpgradingEnabled")
     _check_voters(files[-1], len(voters), len(servers) - len(voters), standalone=standalone)
     quorums, warnings = _parse_quorum_verifier(properties, voters, static.get("oraclePath"))
     return EnsembleConfig(
@@ -73,6 +75,7 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
             *warnings,
         ),
         has_oracle="oraclePath" in static,
+        upgrades_sessions=bool(upgrading and upgrading.trimmed.lower() != "false") if is_static else None,
     )
 
 
