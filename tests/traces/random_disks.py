@@ -289,6 +289,11 @@ def _observe_recording(path):
         "outcome": outcome,
         "events": repr(events),
         "histories": repr(rule.get_final_histories()),
+        "tails": [
+            disk.list_tail(0, last.zxid)
+            for disk in rule.get_final_histories().values()
+            for _, last in disk.contiguous_ranges
+        ],
         "timeline": (timeline.happens_before.utc_offset, list(timeline)),
         "last events": validator.context.gaps.last_events,
     }

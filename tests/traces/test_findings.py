@@ -287,6 +287,7 @@ DOUBTS = [
     doubts.EarlierQuorum(),
     doubts.CommitMayPrecedeRollback(learner=1),
     doubts.CommitUnproven(holders=frozenset({2}), others=frozenset({3}), is_disk_replaced=False),
+    doubts.EpochWithoutRecord(epoch=2),
     doubts.StaleDiskCopies(servers=frozenset({1, 2})),
     doubts.SnapshotCoversGap(server=3),
     doubts.UnrecordedDelete(path="/a"),

@@ -152,9 +152,11 @@ class CommitTracker(Rule):
             if holders and self._excludes_interrupted_diff(epoch, holders, observations):
                 yield _build_commit(epoch, holders)
         yield from self._list_omitted_snapshots(epoch, observations)
-        yield from self._list_omitted_tails(epoch)
-        if observations:
-            yield from self._list_unproven_commits(epoch, observations)
+        unproven = [*self._list_unproven_commits(epoch, observations)] if observations else []
+        # A tail proves only its first part, so it would shorten a loss that a replaced disk explains.
+        if all(each.doubt and not each.doubt.is_disk_replaced for each in unproven):
+            yield from self._list_omitted_tails(epoch)
+        yield from unproven
 
     def _list_omitted_snapshots(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
         """Yield the transactions that a later epoch omits, although a snapshot has them.

@@ -213,6 +213,8 @@ def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
     outcome, (status, position) = validate(folder), TAILS[text]
     assert outcome.status is status
     assert [each.zxid for each in outcome.findings] == ([] if position is None else [tail[position]])
+    if status is Status.INCONCLUSIVE:
+        assert "server 3 shows that clients kept writing" in outcome.probably_lost.doubt_reason.describe()
 
 
 @pytest.mark.parametrize(

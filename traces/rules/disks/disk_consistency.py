@@ -106,7 +106,8 @@ class DiskHistory:
     snapshot_zxids: list[int] = field(default_factory=list)  # ascending; includes unreadable snapshots
     # The first and last record of each run of consecutive zxids, over the whole log.
     contiguous_ranges: list[tuple[Record, Record]] = field(default_factory=list)
-    tails: list[LogTail] = field(default_factory=list)  # of those runs; empty if the next epoch continues one
+    # The end of each of those runs; empty if the next epoch continues the run.
+    tails: list[LogTail] = field(default_factory=list, repr=False)
 
     @property
     def snapshot_zxid(self) -> int:
