@@ -25,7 +25,7 @@ REFERENCE, _ = (
 )
 MODEL = (ROOT / "model/examples/two_phase_commit.py").read_text(encoding="utf-8")
 EXCERPTS, ADDITIONS, REFERENCE_SNIPPETS = (
-    re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    re.findall(r"```python\n(?!# majority.py)(.*?)```", text, re.DOTALL)  # test_commands.py runs that file
     for text in (*CHAPTER.split("\n## Extend the model\n"), REFERENCE)
 )
 MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
