@@ -17,6 +17,10 @@ WRITE_SET: int
 WRITE_APPLY: int
 # A result of Core.find_next_read.
 PATH_COMPLETE: int
+# What a search writes to a temporary file, from which a path is rebuilt. Several ranks cannot log parents.
+LOG_NONE: int
+LOG_PARENTS: int
+LOG_EDGES: int
 # How a transition instance takes part in liveness checking.
 ROLE_FAULT: int
 ROLE_UNFAIR: int
@@ -129,7 +133,7 @@ class Core:
     def find_next_read(self, tree: int, path: Sequence[int], /) -> int: ...
     # Evaluate the tree after every step that changes one of the fields.
     def watch_fields(self, tree: int, fields: Sequence[int], /) -> None: ...
-    # For a predicate's tree: None if it covers the state, otherwise the options that lead to the missing edge.
+    # None if the tree covers the state, otherwise the options that lead to the first missing edge or entry.
     def find_miss(self, tree: int, ids: Ids, /) -> list[int] | None: ...
     # The failed lookups of a transition, as (0, projection slot, value id) or (1, effect table, value id). The reads
     # after a failed projection are unknown. None if the transition's tree lacks an edge.
@@ -140,7 +144,7 @@ class Core:
     # Breadth-first search.
 
     # Reset the search, size the visited set for `expected` states, and queue the initial states.
-    def start(self, expected: int, memory_limit: int, log_parents: bool, /) -> None: ...
+    def start(self, expected: int, memory_limit: int, log: int, /) -> None: ...
     # Make the queued states the current level and return their number.
     def next_level(self) -> int: ...
     # Continue expanding the current level for one time slice; return a STOP_* code.

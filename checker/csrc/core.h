@@ -414,8 +414,8 @@ typedef struct Core {
     size_t pending_index; /* first unresolved entry of pending_misses */
 
     /* Temporary files, open only while the search is repeated to rebuild a counterexample. */
-    FILE *parent_log;    /* single rank: one ParentLink per state */
-    FILE *edge_log;      /* several ranks: the fingerprints of both ends of every step */
+    FILE *parent_log;    /* one ParentLink per state */
+    FILE *edge_log;      /* instead: the fingerprints of both ends of every step */
     u64 parent_position; /* position in its level of the first state of the expanding batch */
     bool log_write_failed;
     bool out_of_memory; /* states were dropped, so the search can be neither continued nor saved */

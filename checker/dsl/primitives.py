@@ -93,6 +93,14 @@ class StepContext(Protocol):
         """Record that the assertion ``name`` failed in the current step."""
 
 
+class SelectingContext:
+    """The base class of a `StepContext` that resolves `choose` from the options themselves, not from their number."""
+
+    def select(self, options: Iterable[T]) -> T:
+        """Return the option to take, or disable the step."""
+        raise NotImplementedError
+
+
 _step_context: StepContext | None = None
 
 
@@ -132,11 +140,9 @@ def require_bound(condition: object, name: str = "") -> None:
 
 def choose(options: Iterable[T]) -> T:
     """Choose one of ``options``: a search explores each, a simulation picks one. Without options, disable the step."""
-    candidates: Sequence[T]
-    if isinstance(options, (list, tuple, range)):
-        candidates = options
-    else:
-        candidates = _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
+    if isinstance(_step_context, SelectingContext):
+        return _step_context.select(options)
+    candidates = list_candidates(options)
     require(bool(candidates))
     if _step_context is None:
         raise RuntimeError("choose() is only allowed in a transition that the checker runs")
@@ -144,6 +150,13 @@ def choose(options: Iterable[T]) -> T:
     if _choice_logs:
         _choice_logs[-1].append(_render_option(candidates[index], index))
     return candidates[index]
+
+
+def list_candidates(options: Iterable[T]) -> Sequence[T]:
+    """Return the options of `choose`. Stored choices are indexes into this sequence, so its order must not change."""
+    if isinstance(options, (list, tuple, range)):
+        return options
+    return _sort_members(options) if isinstance(options, (set, frozenset)) else tuple(options)
 
 
 # While choices are captured, the last list has the rendered values that the latest step chose.

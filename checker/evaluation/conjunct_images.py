@@ -3,11 +3,13 @@
 A conjunct is a sequence of choices. Each option gets a *label*, a value that can be permuted, and the image of a
 conjunct chooses the permuted labels. Soundness requires only that this pairs the options of a choice one to one: if
 the images of all conjuncts in a state are true, they are then all the conjuncts in the image of that state.
+The runs of a split step (see `set_choices`) are paired in the same way.
 """
 
 from __future__ import annotations
 
 from collections import Counter
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.proxy_classes import StateProxy
@@ -32,7 +34,11 @@ class OptionLabeler:
     """Labels the options of choices. A mutable part of the state ``proxy`` is labeled with its path."""
 
     def __init__(self, proxy: StateProxy) -> None:
-        self._paths = dict(_list_paths(proxy, ()))
+        self._proxy = proxy
+
+    @cached_property
+    def _paths(self) -> dict[int, tuple[Any, ...]]:
+        return dict(_list_paths(self._proxy, ()))
 
     def describe_choice(self, options: Sequence[Any], index: int) -> LabeledChoice:
         """Return the choice of the option at ``index``."""
@@ -67,7 +73,9 @@ class OptionLabeler:
     def _to_value(self, option: Any) -> Any:
         if type(option) is tuple:
             return tuple(map(self._to_value, option))
-        return self._paths.get(id(option), None if explain_invalid_value(option) else option)
+        if isinstance(option, StateProxy):
+            return self._paths.get(id(option))
+        return None if explain_invalid_value(option) else option
 
 
 def _list_paths(proxy: StateProxy, path: tuple[Any, ...]) -> Iterator[tuple[int, tuple[Any, ...]]]:

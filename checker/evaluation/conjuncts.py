@@ -16,28 +16,23 @@ import itertools
 from enum import Enum, EnumType
 from operator import is_
 from types import CellType, CoroutineType, FunctionType, MethodType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_keys import list_kind_keys
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.model_exceptions import is_control_flow
-from zabcheck.checker.dsl.primitives import SetOf, _sort_members
+from zabcheck.checker.dsl.primitives import SetOf
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import ATOMIC_TYPES, is_frozen_dataclass
+from zabcheck.checker.evaluation.branch_selection import BranchSelector
 from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
 from zabcheck.checker.evaluation.conjunct_rewriting import SELECTOR, rewrite_function
 from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.dict_proxies import _Items, _Keys, _Values
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, evaluate_property
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
-from zabcheck.checker.evaluation.set_members import (
-    BUCKETS,
-    MemberQuery,
-    filter_bucket,
-    has_members,
-    is_partitioned_set,
-)
+from zabcheck.checker.evaluation.set_members import MemberQuery, is_partitioned_set
 from zabcheck.checker.evaluation.state_proxies import FixedKeyDict, NestedFixedKeyDict
 
 if TYPE_CHECKING:
@@ -47,8 +42,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.read_tracking import StateIds, TrackingAccessor, ValueInterner
-
-T = TypeVar("T")
 
 # The engine visits every conjunct in a state, so very many cost more than they save.
 MAX_CONJUNCTS = 2048
@@ -75,7 +68,7 @@ class _SharedObjectError(Exception):
     """Conjuncts share an object whose modification cannot be detected."""
 
 
-class ConjunctEvaluator:
+class ConjunctEvaluator(BranchSelector):
     """Runs rewritten invariants on ``proxy``, a read-only proxy of ``tracker``, and acts as their selector.
 
     ``finely_split`` names the invariants that are also split over sets and with symmetry.
@@ -91,13 +84,13 @@ class ConjunctEvaluator:
         *,
         is_symmetric: bool,
     ) -> None:
-        self._interner, self._tracker, self._proxy, self._poll = interner, tracker, proxy, poll
+        super().__init__(interner, tracker, is_symmetric=is_symmetric)
+        self._proxy, self._poll = proxy, poll
         self._finely_split = finely_split
         self._has_sets = any(issubclass(field.cell, SetOf) for field in interner.schema.fields)
         self._labeler = OptionLabeler(proxy) if is_symmetric else None
         # By id() of the original code, which the entry keeps alive, and by whether sets are split.
         self._rewritten: dict[tuple[int, bool], tuple[CodeType | None, CodeType]] = {}
-        self._choices = ChoiceEnumerator()
         # False from the first conjunction of a run that is evaluated as a whole.
         self._is_splitting = False
         # The mutable containers that conjuncts share, each with its earlier content.
@@ -107,10 +100,6 @@ class ConjunctEvaluator:
         # The parts of the sets that this run has split, and the positions in its path of the reads that did so.
         self._split_parts: set[int] = set()
         self._member_reads: set[int] = set()
-        # While an image is evaluated: the choices that it must make.
-        self._image: LabeledConjunct | None = None
-        # With symmetry: the choices of the latest run.
-        self.labeled_choices: LabeledConjunct = ()
         # Whether the original function decided the latest evaluation.
         self.used_original = False
 
@@ -224,32 +213,11 @@ class ConjunctEvaluator:
             )
         return self._is_splitting
 
-    def _take_option(self, options: Sequence[T]) -> T:
-        """Return the selected conjunct's option, and record the choice."""
-        count, labeler = len(options), self._labeler
-        if labeler and self._image is not None:
-            index = labeler.find_option(options, self._image[len(self.labeled_choices)])
-        else:
-            index = self._choices.choose(count) if count > 1 else 0
-        if count > 1:
-            self._tracker.path += (-count, index)
-        if labeler:
-            self.labeled_choices += (labeler.describe_choice(options, index),)
-        return options[index]
-
     def _select_member(self, query: MemberQuery) -> tuple[Any, ...]:
         """Return the selected member of a set as a tuple, which is empty if the selected bucket is."""
         tracker, parts, start = self._tracker, query.parts, len(self._tracker.path)
         self._split_parts.update(parts)
-        part = parts[self._take_option(range(len(parts)))]
-        members: Sequence[Any] = ()
-        if tracker.project(part, has_members, (query.class_keys, query.having)):
-            bucket = self._take_option(range(BUCKETS))
-            arguments = query.class_keys, query.having, self._labeler is not None
-            # A new value of the part misses here first. Without this, each further bucket would miss too.
-            for other in range(1, BUCKETS) if bucket == 0 else ():
-                self._interner.project(part, filter_bucket, (*arguments, other), tracker.ids[part])
-            members = _sort_members(tracker.project(part, filter_bucket, (*arguments, bucket)))
+        members = self._read_bucket(query, parts[self._take_option(range(len(parts)))])
         self._member_reads.update(range(start, len(tracker.path)))
         return (self._take_option(members),) if members else ()
 

@@ -1,8 +1,9 @@
-"""Selects one member of a `SetOf` for a conjunct, with reads that say little about the other members.
+"""Selects one member of a `SetOf`, with reads that say little about the other members.
 
-The set of all messages has a new value in nearly every state. A loop over it therefore becomes three choices: a part
-of the set (see `set_partitioning`), a hash bucket of that part, and a member of that bucket. A bucket rarely holds
-more than one member, so the paths of the loop's body are shared by all states in which the set has that member.
+The set of all messages has a new value in nearly every state. An invariant's loop over it, or a step's `choose`,
+therefore becomes three choices: a part of the set (see `set_partitioning`), a hash bucket of that part, and a member of
+that bucket. A bucket rarely holds more than one member, so the paths after these choices are shared by all states in
+which the set has that member.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import Id, encode_canonical, permute
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
 
 # The engine visits every bucket of a part that has members. Checkpoints depend on this number and on the hash.
 BUCKETS = 8
@@ -37,6 +38,10 @@ class MemberQuery(NamedTuple):
         """The fields that store the set."""
         parts: list[int] = self.cell._accessor_.parts
         return parts
+
+    def project(self, part: int, function: Callable[..., Any], *args: Any) -> Any:
+        """Return ``function(members of the part, class_keys, having, *args)``, and depend only on that result."""
+        return self.cell._accessor_.project_part(part, function, (self.class_keys, self.having, *args))
 
     def read_all(self) -> Iterable[Any]:
         """Return the members, as the original function reads them."""

@@ -258,7 +258,7 @@ class NativeSearch:
     def _start_from_initial_states(self, states: int) -> None:
         """Make the initial states level 1; ``states`` sizes the visited set."""
         self._expected_states = states
-        self.core.start(states, self.session.memory_limit, False)
+        self.core.start(states, self.session.memory_limit, _core.LOG_NONE)
         self.level_sizes = [self.core.next_level()]
         self._collect_hits(0)
 
@@ -301,6 +301,8 @@ class NativeSearch:
             reason = f"a step property also reads {fields[min(unwatched)].label}"
         elif coarsened := builder.layout.finely_split - layout.finely_split:
             reason = f"the conditions of {min(coarsened)} cannot be memoized separately"
+        elif coarsened := builder.layout.splittable_steps - layout.splittable_steps:
+            reason = f"the choices of {min(coarsened)} cannot be memoized separately"
         else:
             grown = min(
                 index for index, count in layout.parts.items() if builder.layout.parts.get(index) != count
@@ -362,6 +364,7 @@ class NativeSearch:
             if reason == _core.STOP_MISSES:
                 self.session.resolve_misses(self.core.next_miss)
                 monitor, found = self.fallback_monitor, self.core.statistics()["states"]
+                monitor.note_whole_set_reads(self.builder, found)
                 is_slow = monitor.should_fall_back(self.session, found)
                 if is_slow and self._may_fall_back and (stats := monitor.try_interpreter()):
                     raise FallBackToInterpreter(stats)
@@ -408,14 +411,16 @@ class NativeSearch:
         """Return the initial state and the steps that lead to a state of level ``depth``.
 
         The search stores no parent pointers, so it is repeated with a parent log. The repetition uses one worker
-        and complete tables, so its order and its path are those of the interpreted engine.
+        and complete tables, so its order and its path are those of the interpreted engine. Several ranks and split
+        steps change that order, so they need a log of all edges.
         """
         self._write_final_checkpoint()  # the repetition replaces the search, and can take as long
         core, session, selection = self.core, self.session, self.problem.selection
         for predicate in range(len(selection.predicates + selection.step_properties)):
             core.set_active(predicate, False)
-        core.start(0, session.memory_limit, True)
-        level_starts, total = [0], core.next_level()
+        logs_edges = bool(session.distributed or self.builder.split_steps)
+        core.start(0, session.memory_limit, _core.LOG_EDGES if logs_edges else _core.LOG_PARENTS)
+        edge_offsets, level_starts, total = [core.edge_log_length()], [0], core.next_level()
         for _ in range(depth - 1):
             while (reason := core.run(POLL_INTERVAL, NO_LIMIT, session.memory_limit)) != _core.STOP_NONE:
                 if reason == _core.STOP_MISSES:
@@ -423,10 +428,11 @@ class NativeSearch:
                 elif reason != _core.STOP_TIME:
                     limit = self.problem.options.limits.memory
                     raise StopSearch(StopReason(StopCause.MEMORY_LIMIT, limit or None))
+            edge_offsets.append(core.edge_log_length())
             level_starts.append(total)
             total += core.next_level()
-        if session.distributed:
-            return session.find_path_through(session.distributed.find_ancestors(self._fingerprint(ids)))
+        if logs_edges:
+            return session.find_logged_path(edge_offsets, ids)
         position = core.find_state(ids)
         if position < 0:
             raise ReplayError("the search that rebuilds the trace did not reach its last state")
@@ -566,6 +572,7 @@ class NativeSearch:
             note = SearchNote(NoteKind.DISTRIBUTED, ranks=distributed.ranks, peak_memory_bytes=peak)
             stats.search_notes.append(note)
             stats.workers *= distributed.ranks
+        self.fallback_monitor.note_whole_set_reads(self.builder, states)
         self.fallback_monitor.add_advice(stats)
         return stats
 

@@ -8,8 +8,7 @@ from __future__ import annotations
 import glob
 import time
 import weakref
-from array import array
-from itertools import chain, pairwise
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -31,8 +30,6 @@ if TYPE_CHECKING:
 STOP_PRIORITY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_STATES, _core.STOP_MISSES, _core.STOP_MEMORY)
 # The seconds, for each rank of the job, after which a rank sends and receives even if no outbox is full.
 SEND_INTERVAL = 0.001
-# The bits of a fingerprint that identify a state in the edge log.
-EDGE_LOG_KEY_MASK = (1 << 64) - 1
 
 
 class Shard(_core.Core):
@@ -138,8 +135,6 @@ class DistributedCore:
         self.find_next_read = self.local_shard.find_next_read
         self.find_miss, self.has_paths = self.local_shard.find_miss, self.local_shard.has_paths
         self.list_missing_entries = self.local_shard.list_missing_entries
-        # By level and rank: the position in the edge log at which the steps from that level start.
-        self._edge_log_offsets: list[list[int]] = []
         weakref.finalize(self, world.call_deferred, self._core_id, "close", ())
 
     def __getattr__(self, method: str) -> Callable[..., Any]:
@@ -150,10 +145,9 @@ class DistributedCore:
         """Call a method on every `Shard` and return the results, by rank."""
         return self._world.call_all(self._core_id, method, arguments)
 
-    def start(self, expected: int, memory_limit: int, log_parents: bool) -> None:  # noqa: FBT001 - as in the core
-        """Start a search; with ``log_parents``, each rank writes its steps to an edge log on disk."""
-        self._edge_log_offsets = []
-        self.call_all("start", expected // self.ranks, memory_limit, log_parents)
+    def start(self, expected: int, memory_limit: int, log: int) -> None:
+        """Start a search on all ranks."""
+        self.call_all("start", expected // self.ranks, memory_limit, log)
 
     def copy_search(self, source: DistributedCore, memory_limit: int) -> bool:
         """Copy each rank's share of a search. Fail if the fields that decide the owners are not whole blocks here."""
@@ -188,7 +182,6 @@ class DistributedCore:
 
     def next_level(self) -> int:
         """Advance all ranks to the next level and return its total size."""
-        self._edge_log_offsets.append(self.call_all("edge_log_length"))
         return sum(self.call_all("next_level"))
 
     def next_miss(self) -> tuple[int, StateIds] | None:
@@ -211,10 +204,10 @@ class DistributedCore:
             for name in per_rank[0]
         }
 
-    def find_ancestors(self, fingerprint: int) -> list[set[int]]:
-        """Return, by level, the edge-log keys of the states on the shortest paths to a state of the last level."""
-        ancestors = [{fingerprint & EDGE_LOG_KEY_MASK}]
-        for starts, ends in reversed(list(pairwise(self._edge_log_offsets))):
-            targets = array("Q", sorted(ancestors[-1])).tobytes()
-            ancestors.append(set(chain(*self.call_all("find_local_predecessors", starts, ends, targets))))
-        return ancestors[::-1]
+    def edge_log_length(self) -> list[int]:
+        """Return the length of each rank's edge log."""
+        return self.call_all("edge_log_length")
+
+    def find_predecessors(self, starts: list[int], ends: list[int], targets: bytes) -> list[int]:
+        """Return the predecessors of ``targets`` in all edge logs; the ranges are indexed by rank."""
+        return list(chain(*self.call_all("find_local_predecessors", starts, ends, targets)))

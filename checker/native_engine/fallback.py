@@ -16,7 +16,6 @@ from collections import deque
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
-from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial, NativeSample, TrialLostError
 from zabcheck.checker.native_engine.miss_advice import explain_miss_rate, suggest_instances
@@ -74,9 +73,15 @@ class FallbackMonitor:
         return {name: note.detail for name, note in self.notes.items()}
 
     def add_advice(self, stats: SearchStats) -> None:
-        """Add the advice to ``stats``. A result has no field for a property's advice, which becomes a note."""
+        """Add the advice to ``stats``, and the notes on the user's own functions."""
         stats.advice = self.advice
-        stats.search_notes += [n for n in self.reported_notes if n.function in self._problem.model.properties]
+        stats.search_notes += self.reported_notes
+
+    def note_whole_set_reads(self, builder: TableBuilder, states: int) -> None:
+        """Add a note for each transition that reads all of a growing set, unless it has one."""
+        for note in builder.whole_set_reads.list_notes(builder, states):
+            if self.notes.setdefault(note.function, note) is note:
+                self.reported_notes.append(note)
 
     def should_fall_back(self, session: NativeSession, states: int) -> bool:
         """Update `notes`, and return whether misses have stayed frequent enough for a trial. Call between phases."""
@@ -112,7 +117,7 @@ class FallbackMonitor:
         if remedy or not needs_remedy:
             detail = f"{cause}; {remedy}" if remedy else cause
             self.notes[name] = SearchNote(NoteKind.FREQUENT_MISSES, declared.where, detail, function=name)
-            if not is_shipped_module(str(getattr(declared.function, "__module__", ""))):
+            if not declared.is_shipped:
                 self.reported_notes.append(self.notes[name])
 
     def try_interpreter(self) -> SearchStats | None:

@@ -48,6 +48,7 @@ class _Migration:
         # An operation on a whole set is deferred if the set has one part, but reads all parts if it has several.
         self._trees_with_new_reads = {tree for tree, index in old.discarded_writes if index in self._split}
         coarsened = old.layout.finely_split - new.layout.finely_split
+        coarsened |= old.layout.splittable_steps - new.layout.splittable_steps
         self._dropped_trees = {
             tree
             for tree in range(len(old.selection.instances))

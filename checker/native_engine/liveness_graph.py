@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from bisect import bisect
 from contextlib import contextmanager
-from itertools import accumulate
+from itertools import accumulate, groupby
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import _core
@@ -161,9 +162,20 @@ class NativeGraph:
         """Return ``None``: the interpreter decides liveness if steps that change only ignored fields matter."""
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """Return the outgoing edges of a state as (transition instance, target state)."""
-        self._search.problem.poll()
-        return self._graph.edges(state)
+        """Return the outgoing edges of a state as (transition instance, target state), in the interpreter's order."""
+        problem, builder = self._search.problem, self._session.builder
+        problem.poll()
+        edges = []
+        for number, group in groupby(self._graph.edges(state), key=itemgetter(0)):
+            targets, instance = [target for _, target in group], problem.selection.transitions[number]
+            if len(targets) > 1 and builder.is_split_step(number):
+                successors = problem.evaluator.successors(self.get_state(state), instance)
+                order = [builder.fingerprint(builder.intern_state(after)) for _, after in successors]
+                targets.sort(
+                    key=lambda target: order.index(builder.fingerprint(self._graph.value_ids(target)))
+                )
+            edges += [(number, target) for target in targets]
+        return edges
 
     def get_state(self, state: int) -> State:
         """Return the field values of the state with this number."""

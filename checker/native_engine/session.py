@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from array import array
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import _core
@@ -16,7 +18,7 @@ from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, has_symmetric_initial_states
 from zabcheck.checker.exploration.watchdog import raise_if_preempted
 from zabcheck.checker.native_engine import block_selection
-from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, DistributedCore
+from zabcheck.checker.native_engine.distributed_core import DistributedCore
 from zabcheck.checker.native_engine.journal_migration import migrate_journal
 from zabcheck.checker.native_engine.memory_budget import MemoryBudget
 from zabcheck.checker.native_engine.mpi import MpiWorld
@@ -47,6 +49,9 @@ CORE_PROPERTY_KINDS = {
 # The paths for symmetric images that retain as much memory as the budget reserves for one evaluation.
 IMAGE_PATHS_PER_EVALUATION = 3
 
+# The bits of a fingerprint that identify a state in the edge log.
+EDGE_LOG_KEY_MASK = (1 << 64) - 1
+
 
 class NativeSession:
     """A native core and the `TableBuilder` that fills its tables, for one problem and one state layout."""
@@ -55,7 +60,10 @@ class NativeSession:
         self, problem: Problem, layout: Layout | None = None, budget: MemoryBudget | None = None
     ) -> None:
         layout = layout or Layout(
-            finely_split=frozenset(prop.name for prop, _ in problem.selection.predicates)
+            finely_split=frozenset(prop.name for prop, _ in problem.selection.predicates),
+            splittable_steps=frozenset(
+                t.name for t in problem.model.transitions.values() if not t.is_shipped
+            ),
         )
         self.problem = problem
         options = problem.options
@@ -294,12 +302,17 @@ class NativeSession:
         for instance, count in zip(self.problem.selection.transitions, self.core.fire_counts(), strict=True):
             stats.fired[instance.name] += count
 
-    def find_path_through(self, ancestors: list[set[int]]) -> tuple[State, list[PathStep]]:
-        """Return an initial state and steps that pass through the given edge-log keys, one set for each level.
+    def find_logged_path(self, offsets: list[Any], ids: StateIds) -> tuple[State, list[PathStep]]:
+        """Return the path to a state of the last level. ``offsets`` has the length of the edge log before each level.
 
-        Taking the first matching step each time yields the path that a single-rank search would report.
+        Taking the first step towards that state each time yields the path that the interpreter would report.
         """
         evaluator, builder = self.problem.evaluator, self.builder
+        # By level: the keys of the states on the shortest paths.
+        ancestors = [{builder.fingerprint(ids) & EDGE_LOG_KEY_MASK}]
+        for start, end in reversed(list(pairwise(offsets))):
+            targets = array("Q", sorted(ancestors[0])).tobytes()
+            ancestors.insert(0, set(self.core.find_predecessors(start, end, targets)))
 
         def has_key(state: State, keys: set[int]) -> bool:
             return builder.fingerprint(builder.intern_state(state)) & EDGE_LOG_KEY_MASK in keys

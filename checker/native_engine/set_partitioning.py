@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.dsl.primitives import SelectingContext, get_step_context
 from zabcheck.checker.dsl.values import Exact, permute
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
@@ -38,6 +39,8 @@ class PartitionedSchema(StateSchema):
         self._mappings = mappings
         # Called to assign new members to a part. The table builder replaces it to journal the assignment.
         self.on_assign: Callable[[int, frozenset[Any], int], None] = self.assign_members
+        # Called with the index of a set whose parts are all read.
+        self.on_read_parts: Callable[[int], None] = lambda _: None
         self.fields = list(schema.fields)
         # By the original index of a set: the indexes of its parts.
         self.slots: dict[int, list[int]] = {}
@@ -66,17 +69,31 @@ class PartitionedSchema(StateSchema):
     def plan_parts(self, values: Sequence[Sized], affordable: int) -> dict[int, int]:
         """Return the part counts to restart with, or nothing if no set should grow. ``values`` are those of each field.
 
-        Many members alone are no reason: a set of committed transactions has about one value for each. The overfull
-        part must have had more than ``affordable`` values, and more than an eighth of those that a full part can have.
+        The overfull part must have had more than ``affordable`` values.
         """
         needed = {
             representative: self._count_needed_parts(representative)
             for index, representative in self._representative.items()
-            if representative in self._overfull_sets
-            and len(values[self.slots[index][-1]]) > max(affordable, 2 ** self.fields[index].cell.room // 8)
+            if self._has_outgrown_parts(index, values, affordable)
         }
         feasible = {representative: count for representative, count in needed.items() if count <= MAX_PARTS}
         return {**self.parts, **feasible} if feasible else {}
+
+    def is_growing(self, index: int, values: Sequence[Sized]) -> bool:
+        """Return whether the field is a set that has outgrown its first part."""
+        return index in self.slots and (
+            len(self.slots[index]) > 1 or self._has_outgrown_parts(index, values, 0)
+        )
+
+    def _has_outgrown_parts(self, index: int, values: Sequence[Sized], affordable: int) -> bool:
+        """Return whether a set's last part is overfull, and has had over an eighth of the values of a full part.
+
+        Many members alone are no reason: a set of committed transactions has about one value for each.
+        """
+        limit = max(affordable, 2 ** self.fields[index].cell.room // 8)
+        return (
+            self._representative[index] in self._overfull_sets and len(values[self.slots[index][-1]]) > limit
+        )
 
     def _count_needed_parts(self, representative: int) -> int:
         """Return a larger part count, with room for twice the known members if `MAX_PARTS` allows that.
@@ -161,12 +178,17 @@ class _WholeSetAccessor:
         # The fields that store the set, which `set_members` reads one at a time.
         self.parts = parts
 
+    def project_part(self, part: int, function: Callable[..., Any], args: tuple[Any, ...]) -> Any:
+        """Evaluate a projection on one of the `parts`."""
+        return self._accessor.project(part, function, args)
+
     def snapshot(self) -> StateAccessor:
         """Return an accessor for the current values that later writes do not affect."""
         return _WholeSetAccessor(self._schema, self._accessor.snapshot(), self.parts)
 
     def read(self, index: int) -> Any:
         """Return the union of all parts."""
+        self._schema.on_read_parts(index)
         if len(self.parts) == 1:
             return self._accessor.read(index)
         return self._schema.check_value(index, frozenset().union(*map(self._accessor.read, self.parts)))
@@ -184,6 +206,9 @@ class _WholeSetAccessor:
             return self._accessor.project(index, function, args)
         if function in self._schema.fields[index].cell.by_part:
             return frozenset().union(*(self._accessor.project(slot, function, args) for slot in self.parts))
+        # Only in users' steps: the reads of an invariant decide its conjuncts, which checkpoints store.
+        if function is bool and isinstance(get_step_context(), SelectingContext):
+            return any(self._accessor.project(slot, bool, ()) for slot in self.parts)
         return self._schema.check_result(
             function, self._schema.call_operation(function, self.read(index), args)
         )

@@ -21,3 +21,5 @@ class Layout:
     blocks: tuple[int, ...] = ()
     # The properties that may also be split over sets and with symmetry (see `conjuncts`); in a new search, all.
     finely_split: frozenset[str] = frozenset()
+    # The transitions that may be split over sets (see `set_choices`); in a new search, the user's own.
+    splittable_steps: frozenset[str] = frozenset()

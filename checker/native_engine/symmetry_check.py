@@ -13,8 +13,9 @@ state would be unsound.
 Every member then becomes a path of its instance's tree: the function's own reads, followed by the rest of the region.
 The core therefore applies an outcome only to states for which it was checked.
 
-A conjunct of an invariant is checked like an instance, against its image (see `conjunct_images`). If it has no true
-image, the whole invariant is checked instead, so splitting does not change which invariants are rejected.
+A conjunct of an invariant, or a run of a split step, is checked like an instance, against its image (see
+`conjunct_images`). If that fails, the whole function is checked instead, so splitting does not change which functions
+are rejected.
 """
 
 from __future__ import annotations
@@ -177,10 +178,10 @@ class SymmetryChecker:
             self._add_member(member)
         self.image_path_count += sum(len(member.evaluation.outcomes) for member in orbit)
 
-    def add_conjunct(
+    def add_branch(
         self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]], conjunct: LabeledConjunct
     ) -> bool:
-        """Memoize a true conjunct if all its images are true, and return whether they are."""
+        """Memoize a true conjunct or a run of a split step if all its images agree, and return whether they do."""
         try:
             self.add_outcomes(tree, ids, outcomes, conjunct)
         except NoImageError:
@@ -295,6 +296,8 @@ class SymmetryChecker:
                 return reads
             if self._resolve_writes(expected, member) == self._resolve_writes(actual, member):
                 return frozenset()
+        if member.evaluation.conjunct is not None:
+            raise NoImageError
         raise make_asymmetry_error(self._builder.get_declaration(member.tree).label)
 
     def _resolve_writes(self, effects: Effects, member: _Member) -> Effects:

@@ -29,6 +29,7 @@ from zabcheck.checker.dsl.primitives import (
 from zabcheck.checker.dsl.values import IdentityCache
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation import ignored_fields
+from zabcheck.checker.evaluation.conjunct_images import NoImageError
 from zabcheck.checker.evaluation.conjuncts import ConjunctEvaluator
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
@@ -42,10 +43,12 @@ from zabcheck.checker.evaluation.read_tracking import (
     TrackingAccessor,
     ValueInterner,
 )
+from zabcheck.checker.evaluation.set_choices import StepSelector
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.native_engine.state_layout import Layout
 from zabcheck.checker.native_engine.symmetry_check import SymmetryChecker
 from zabcheck.checker.native_engine.value_hashes import ValueHasher
+from zabcheck.checker.native_engine.whole_set_reads import WholeSetReads
 
 if TYPE_CHECKING:
     from zabcheck.checker._core import Core
@@ -98,7 +101,8 @@ class TableBuilder(ValueInterner):
     ) -> None:
         super().__init__(schema)
         self.partitions = schema
-        schema.on_assign = self._add_members
+        self.whole_set_reads = WholeSetReads()
+        schema.on_assign, schema.on_read_parts = self._add_members, self.whole_set_reads.on_read_parts
         self.evaluator = evaluator
         self.selection = evaluator.selection
         self.core = core
@@ -148,18 +152,25 @@ class TableBuilder(ValueInterner):
             layout.finely_split,
             is_symmetric=len(mappings) > 1,
         )
+        self._selector = StepSelector(
+            self, self._tracker, self._state_proxy, self.fail, is_symmetric=len(mappings) > 1
+        )
+        # The transitions that have split a `choose` over a set. Their runs are memoized one at a time.
+        self.split_steps: set[str] = set()
+        # Those with a run that does not commute with the symmetry group, although the whole transition does.
+        self._steps_split_in_vain: set[str] = set()
         # The invariants whose conjuncts have each cost as much as the whole.
         self._split_in_vain: set[str] = set()
         # By invariant: the evaluations of conjuncts that depend on `Layout.finely_split`.
         self._fine_evaluations: Counter[str] = Counter()
-        self._recheck_samples: list[tuple[int, StateIds, list[tuple[Path, int]]]] = []
+        self._recheck_samples: list[tuple[int, StateIds, list[int] | None, list[tuple[Path, int]]]] = []
         self.symmetry = SymmetryChecker(self, mappings) if len(mappings) > 1 else None
 
     def required_layout(self, states: int = 0) -> Layout | None:
         """Return the layout to restart with, or ``None`` if the current one is adequate.
 
         A restart is necessary if a step property reads a field that the leaves did not watch. It is worthwhile if
-        the values of an overfull set have cost more time than the ``states`` states found so far, or if an invariant
+        the values of an overfull set have cost more time than the ``states`` states found so far, or if a function
         is split in vain.
         """
         parts = self.partitions.plan_parts(self.values, states // STATES_PER_VALUE)
@@ -167,10 +178,14 @@ class TableBuilder(ValueInterner):
         in_vain = self._split_in_vain.union(
             name for name, count in self._fine_evaluations.items() if count > budget
         )
-        if not parts and self._observed_reads == self._watched and not in_vain:
+        if not parts and self._observed_reads == self._watched and not (in_vain or self._steps_split_in_vain):
             return None
-        finely_split = self.layout.finely_split - in_vain
-        return Layout(parts or self.layout.parts, self._observed_reads, finely_split=finely_split)
+        return Layout(
+            parts or self.layout.parts,
+            self._observed_reads,
+            finely_split=self.layout.finely_split - in_vain,
+            splittable_steps=self.layout.splittable_steps - self._steps_split_in_vain,
+        )
 
     @property
     def unwatched_fields(self) -> set[int]:
@@ -197,6 +212,7 @@ class TableBuilder(ValueInterner):
         self.miss_count = previous_builder.miss_count
         self.operation_names = previous_builder.operation_names
         self.may_hide_steps = previous_builder.may_hide_steps
+        self.split_steps = previous_builder.split_steps & self.layout.splittable_steps
         self._hasher.share_caches(previous_builder._hasher)
         if self.symmetry and previous_builder.symmetry:
             self.symmetry.image_path_count = previous_builder.symmetry.image_path_count
@@ -346,52 +362,67 @@ class TableBuilder(ValueInterner):
             self._tracker.apply(self.schema.failed_index, _add_member, (name,))
 
     def _evaluate_transition(
-        self, tree: int, ids: StateIds, branch: list[int] | None
+        self, tree: int, ids: StateIds, branch: list[int] | None, image: LabeledConjunct | None = None
     ) -> list[tuple[Path, int]]:
-        """Return the path and outcome of every branch of a transition, or only of the given ``branch``."""
-        instance = self.selection.transitions[tree]
-        declared = self.evaluator.model.transitions[instance.name]
+        """Return the path and outcome of every branch of a transition, or only of the given ``branch`` or ``image``."""
+        name, selector = self.selection.transitions[tree].name, self._selector
+        is_labeled = bool(self.symmetry) and branch is not None
         outcomes = []
-        tracker = self._tracker
         self._choices = ChoiceEnumerator(self.evaluator.poll, branch or ())
-        previous = set_step_context(self)
+        previous = set_step_context(selector if name in self.layout.splittable_steps else self)
         try:
             for _ in self._choices.iterate_runs() if branch is None else (None,):
-                tracker.begin(ids)
-                if self.selection.clears_failed_assertions:
-                    tracker.write(self.schema.failed_index, frozenset())
-                checked_assertions.clear()
-                try:
-                    run_transition(
-                        self.selection.constraints,
-                        declared,
-                        instance,
-                        self._state_proxy,
-                        self._read_only_proxy,
-                    )
-                    with attribute_errors_to(declared):
-                        self._check_step_properties()
-                    is_enabled = True
-                except NotEnabled:
-                    is_enabled = False
-                if reached_bound and declared.name not in self.selection.unreliable:
-                    self._add_bound(tuple(tracker.path))
-                if not is_enabled:
-                    for index in (*tracker.assigned, *tracker.applied):
-                        if index in self.partitions.slots:
-                            self._add_discarded(tree, index)
-                    outcomes.append((tuple(tracker.path), FALSE))
-                    continue
-                if not checked_assertions <= self.checked_assertions:
-                    self._add_checked(checked_assertions - self.checked_assertions)
-                with attribute_errors_to(declared):
-                    leaf = self._intern_leaf(ids, declared)
-                outcomes.append((tuple(tracker.path), leaf))
+                selector.begin(self._choices, image, is_labeled=is_labeled)
+                outcome = self._run_step(tree, ids)
+                outcomes.append((tuple(self._tracker.path[: selector.abandoned_at]), outcome))
+                if selector.has_split_set:
+                    self.split_steps.add(name)
         finally:
             set_step_context(previous)
         if self.schema.sharing.is_possible and not self._has_recorded_sharing:
             self._add_shared(tree)
         return outcomes
+
+    def _run_step(self, tree: int, ids: StateIds) -> int:
+        """Run a transition with the current choices, and return its leaf or `FALSE`."""
+        instance, tracker = self.selection.transitions[tree], self._tracker
+        declared = self.evaluator.model.transitions[instance.name]
+        tracker.begin(ids)
+        if self.selection.clears_failed_assertions:
+            tracker.write(self.schema.failed_index, frozenset())
+        checked_assertions.clear()
+        is_enabled = False
+        self.whole_set_reads.running = (
+            declared.name if declared.name in self.layout.splittable_steps else None
+        )
+        try:
+            try:
+                run_transition(
+                    self.selection.constraints, declared, instance, self._state_proxy, self._read_only_proxy
+                )
+            finally:
+                self.whole_set_reads.finish_run(tracker.fully_read)
+            with attribute_errors_to(declared):
+                self._check_step_properties()
+            is_enabled = True
+        except NotEnabled:
+            pass
+        except ContractError:
+            if self._selector.abandoned_at is None:
+                raise
+        if self._selector.abandoned_at is not None:
+            is_enabled = False
+        elif reached_bound and declared.name not in self.selection.unreliable:
+            self._add_bound(tuple(tracker.path))
+        if not is_enabled:
+            for index in (*tracker.assigned, *tracker.applied):
+                if index in self.partitions.slots:
+                    self._add_discarded(tree, index)
+            return FALSE
+        if not checked_assertions <= self.checked_assertions:
+            self._add_checked(checked_assertions - self.checked_assertions)
+        with attribute_errors_to(declared):
+            return self._intern_leaf(ids, declared)
 
     def _check_step_properties(self) -> None:
         """Evaluate the step properties on the step just taken, and record failures in the successor.
@@ -499,22 +530,28 @@ class TableBuilder(ValueInterner):
     def evaluate_image(
         self, tree: int, ids: StateIds, image: LabeledConjunct
     ) -> tuple[list[tuple[Path, int]], LabeledConjunct]:
-        """Run the image of a true conjunct; return its outcome and its own choices, or raise `NoImageError`."""
+        """Run the image of a run or a true conjunct; return its outcome and own choices, or raise `NoImageError`."""
+        if tree < len(self.selection.transitions):
+            try:
+                outcomes = self._evaluate_transition(tree, ids, [], image)
+            except ContractError as error:  # the check of the whole transition reports it
+                raise NoImageError from error
+            self._selector.require_image(image)
+            return outcomes, self._selector.labeled_choices
         self._tracker.begin(ids)
         self._conjuncts.evaluate_image(self.selection.instances[tree], image)
         return [(tuple(self._tracker.path), TRUE)], self._conjuncts.labeled_choices
 
     def memoize(self, tree: int, ids: StateIds) -> None:
-        """Extend an instance's decision tree to cover a state. A property is evaluated only where it misses.
+        """Extend an instance's decision tree to cover a state. A split function runs only where it misses.
 
         Raises:
             ContractError: The function is not deterministic, or does not commute with the symmetry group.
         """
-        is_transition = tree < len(self.selection.transitions)
-        if is_transition and self._fill_entries(tree, ids):
-            self._count_miss(tree)
+        if tree < len(self.selection.transitions):
+            self._memoize_transition(tree, ids)
             return
-        branch = [] if is_transition else self.core.find_miss(tree, ids)
+        branch = self.core.find_miss(tree, ids)
         if branch == [] and not self._should_split(tree, ids):
             self._memoize_evaluation(tree, ids, None)
             return
@@ -523,14 +560,30 @@ class TableBuilder(ValueInterner):
             self._memoize_evaluation(tree, ids, branch or [0])
             branch = self.core.find_miss(tree, ids)
 
+    def is_split_step(self, tree: int) -> bool:
+        """Return whether a tree is an instance of one of the `split_steps`."""
+        transitions = self.selection.transitions
+        return tree < len(transitions) and transitions[tree].name in self.split_steps
+
+    def _memoize_transition(self, tree: int, ids: StateIds) -> None:
+        if self._fill_entries(tree, ids):
+            self._count_miss(tree)
+            return
+        if not self.is_split_step(tree):
+            self._memoize_evaluation(tree, ids, None)
+        while self.is_split_step(tree) and (branch := self.core.find_miss(tree, ids)) is not None:
+            self.evaluator.poll()
+            self._memoize_evaluation(tree, ids, branch)
+            self._fill_entries(tree, ids)
+
     def _fill_entries(self, tree: int, ids: StateIds) -> bool:
         """Add the lookup-table entries that a transition's known paths need in a state; return whether that covers it.
 
         Most misses are of this kind, such as a familiar message at the head of a new channel value. The transition
         need not run, because it would call the same operations on the same values.
         """
-        # A sample is run to test its determinism, and with symmetry the images of a state need their entries too.
-        if self.symmetry or _is_sampled(self.miss_count + 1):
+        # A sample is run to test its determinism. With symmetry, one run of a whole transition also fills its images.
+        if (self.symmetry and not self.is_split_step(tree)) or _is_sampled(self.miss_count + 1):
             return False
         if not (entries := self.core.list_missing_entries(tree, ids)):
             return False
@@ -547,7 +600,8 @@ class TableBuilder(ValueInterner):
         except BaseException as error:  # see above
             if is_control_flow(error):
                 raise
-            return False
+            entries = None
+        self._check_new_entries()
         return entries is not None
 
     def _should_split(self, tree: int, ids: StateIds) -> bool:
@@ -557,19 +611,19 @@ class TableBuilder(ValueInterner):
             return False
         return self._conjuncts.should_split(*predicates[number], ids)
 
-    def _memoize_evaluation(self, tree: int, ids: StateIds, conjunct: list[int] | None) -> None:
-        """Evaluate an instance, or one conjunct of an invariant, and add the paths of all its branches."""
+    def _memoize_evaluation(self, tree: int, ids: StateIds, branch: list[int] | None) -> None:
+        """Evaluate an instance, or one branch of a split instance, and add the paths."""
         try:
-            outcomes = self.evaluate(tree, ids, conjunct)
+            outcomes = self.evaluate(tree, ids, branch)
             self._count_miss(tree)
             if _is_sampled(self.miss_count):
-                self._recheck(tree, ids, outcomes)
+                self._recheck(tree, ids, branch, outcomes)
                 if len(self._recheck_samples) < MAX_RECHECK_SAMPLES:
-                    self._recheck_samples.append((tree, ids, outcomes))
-            if conjunct:
+                    self._recheck_samples.append((tree, ids, branch, outcomes))
+            if branch and tree >= len(self.selection.transitions):
                 self._memoize_conjunct(tree, ids, outcomes)
             elif self.symmetry:
-                self.symmetry.add_outcomes(tree, ids, outcomes)
+                self._memoize_with_images(self.symmetry, tree, ids, branch, outcomes)
             else:
                 for path, outcome in outcomes:
                     self._add_outcome(tree, path, outcome)
@@ -578,6 +632,23 @@ class TableBuilder(ValueInterner):
             raise
         self._check_new_entries()
 
+    def _memoize_with_images(
+        self,
+        symmetry: SymmetryChecker,
+        tree: int,
+        ids: StateIds,
+        branch: list[int] | None,
+        outcomes: list[tuple[Path, int]],
+    ) -> None:
+        """Add the outcomes of the whole instance, or of the run of a split step, that has just been evaluated."""
+        if branch is None:
+            # If this evaluation has split the step, each of its paths would get the reads of all the others.
+            if not self.is_split_step(tree):
+                symmetry.add_outcomes(tree, ids, outcomes)
+        elif not symmetry.add_branch(tree, ids, outcomes, self._selector.labeled_choices):
+            symmetry.add_outcomes(tree, ids, self.evaluate(tree, ids))
+            self._steps_split_in_vain.add(self.get_declaration(tree).name)
+
     def _memoize_conjunct(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
         """Add the outcome of the conjunct that has just been evaluated."""
         ((path, outcome),), conjuncts = outcomes, self._conjuncts
@@ -585,7 +656,7 @@ class TableBuilder(ValueInterner):
         self._fine_evaluations[name] += bool(self.symmetry) or conjuncts.has_split_set
         if not self.symmetry:
             self._add_outcome(tree, path, outcome)
-        elif conjuncts.used_original or not self.symmetry.add_conjunct(
+        elif conjuncts.used_original or not self.symmetry.add_branch(
             tree, ids, outcomes, conjuncts.labeled_choices
         ):
             self.symmetry.add_with_whole_invariant(tree, ids, outcomes)
@@ -627,17 +698,17 @@ class TableBuilder(ValueInterner):
         with attribute_errors_to(declared):
             return self._apply_effect(argument, value_id, declared)
 
-    def _recheck(self, tree: int, ids: StateIds, outcomes: list[tuple[Path, int]]) -> None:
+    def _recheck(
+        self, tree: int, ids: StateIds, branch: list[int] | None, outcomes: list[tuple[Path, int]]
+    ) -> None:
         """Repeat an evaluation and raise `ContractError` unless it yields the same ``outcomes``."""
-        path, is_transition = outcomes[0][0], tree < len(self.selection.transitions)
-        conjunct = None if is_transition else [path[i + 1] for i in range(0, len(path), 2) if path[i] < 0]
-        if self.evaluate(tree, ids, conjunct) != outcomes:
+        if self.evaluate(tree, ids, branch) != outcomes:
             raise self._make_nondeterminism_error(tree)
 
     def recheck_samples(self) -> None:
         """Repeat the sampled evaluations, to detect a function whose result depends on hidden state."""
-        for tree, ids, outcomes in self._recheck_samples:
-            self._recheck(tree, ids, outcomes)
+        for sample in self._recheck_samples:
+            self._recheck(*sample)
 
     def get_declaration(self, tree: int) -> Declaration:
         """Return the transition or property to which a decision tree belongs."""

@@ -247,22 +247,24 @@ void reset_workers(Core *core) {
     }
 }
 
+enum { LOG_NONE, LOG_PARENTS, LOG_EDGES };
+
 /* Starts a search: empties the visited set, sizes it for `expected` states and makes the initial states the next
- * level. With `log_parents`, the search writes the parent log, or on several ranks the edge log, to a temporary
- * file. */
+ * level. The search writes the given log to a temporary file. */
 static PyObject *Core_start(CoreObject *self, PyObject *args) {
     unsigned long long expected, memory_limit;
-    int log_parents;
-    if (!PyArg_ParseTuple(args, "KKp", &expected, &memory_limit, &log_parents)) return NULL;
+    int log;
+    if (!PyArg_ParseTuple(args, "KKi", &expected, &memory_limit, &log)) return NULL;
     Core *core = &self->core;
     frontier_clear(core);
     visited_close(core, &core->visited);
     core->out_of_memory = core->log_write_failed = false;
     core->memory_limit = memory_limit;
-    FILE **log = core->rank_count > 1 ? &core->edge_log : &core->parent_log;
-    if (*log) fclose(*log);
-    *log = log_parents ? tmpfile() : NULL;
-    if (log_parents && !*log) return PyErr_SetFromErrno(PyExc_OSError);
+    if (core->parent_log) fclose(core->parent_log);
+    if (core->edge_log) fclose(core->edge_log);
+    core->parent_log = log == LOG_PARENTS ? tmpfile() : NULL;
+    core->edge_log = log == LOG_EDGES ? tmpfile() : NULL;
+    if (log != LOG_NONE && !core->parent_log && !core->edge_log) return PyErr_SetFromErrno(PyExc_OSError);
     if (!core->roots_assigned) assign_tree_roots(core);
     keys_choose_layout(core);
     reset_workers(core);
@@ -501,7 +503,7 @@ static PyMethodDef methods[] = {
     {"add_bound", (PyCFunction)Core_add_bound, METH_O, "add_bound(path)"},
     {"has_paths", (PyCFunction)Core_has_paths, METH_VARARGS, "has_paths(tree) -> bool"},
     {"add_initial", (PyCFunction)Core_add_initial, METH_O, "add_initial(ids)"},
-    {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log_parents)"},
+    {"start", (PyCFunction)Core_start, METH_VARARGS, "start(expected, memory_limit, log)"},
     {"next_level", (PyCFunction)Core_next_level, METH_NOARGS, "next_level() -> size of the level"},
     {"run", (PyCFunction)Core_run, METH_VARARGS, "run(seconds, state_limit, memory_limit) -> stop reason"},
     {"has_initial_states", (PyCFunction)Core_has_initial_states, METH_NOARGS, "has_initial_states() -> bool"},
@@ -587,7 +589,8 @@ PyMODINIT_FUNC PyInit__core(void) {
         {"WRITE_SET", WRITE_SET},         {"WRITE_APPLY", WRITE_APPLY},
         {"ROLE_FAULT", ROLE_FAULT},       {"ROLE_UNFAIR", ROLE_UNFAIR},
         {"ROLE_FAIR", ROLE_FAIR},         {"ROLE_STRONGLY_FAIR", ROLE_STRONGLY_FAIR},
-        {"PATH_COMPLETE", PATH_COMPLETE},
+        {"PATH_COMPLETE", PATH_COMPLETE}, {"LOG_NONE", LOG_NONE},
+        {"LOG_PARENTS", LOG_PARENTS},     {"LOG_EDGES", LOG_EDGES},
     };
     for (size_t i = 0; i < sizeof constants / sizeof *constants; i++)
         PyModule_AddIntConstant(module, constants[i].name, constants[i].value);

@@ -174,35 +174,52 @@ PyObject *Core_watch_fields(CoreObject *self, PyObject *args) {
     return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
 
-/* Evaluates a predicate's tree from `ref` on value ids. If the result is REF_UNKNOWN, appends the options taken on
- * the way to the missing edge to the list `*options`, last first. */
-static TreeRef trace_miss(const Core *core, TreeRef ref, const u32 *ids, PyObject **options) {
+/* Returns whether the lookup tables of a leaf have the entries for these value ids. Appends an item for each missing
+ * one to the list `*entries`, unless that is NULL; _core.pyi describes the items. */
+static bool has_entries(const Core *core, const Leaf *leaf, const u32 *ids, PyObject **entries) {
+    bool is_complete = true;
+    for (u32 i = 0; i < leaf->count; i++) {
+        const BlockOp *op = &core->ops[leaf->ops[i].op];
+        for (const Write *write = op->writes; write < op->writes + op->count; write++) {
+            if (write->kind != WRITE_APPLY || map_get(&core->maps[write->argument], ids[write->field]) != NO_ID) continue;
+            is_complete = false;
+            if (*entries) list_append_steal(entries, Py_BuildValue("(III)", 1, write->argument, ids[write->field]));
+        }
+    }
+    return is_complete;
+}
+
+/* Evaluates a tree from `ref` on value ids. If the result is REF_UNKNOWN, appends the options taken on the way to the
+ * missing edge or entry to the list `*options`, last first. A predicate's choice ends at its first false option. */
+static TreeRef trace_miss(const Core *core, bool is_predicate, TreeRef ref, const u32 *ids, PyObject **options) {
     while (ref & REF_READ) {
         const Node *node = &core->nodes[ref & REF_INDEX];
         const Slot *slot = &core->slots[node->slot];
         u32 id = ids[slot->field];
         ref = node_lookup(node, slot->projection_mask ? slot->map_entries[id] : id + 1);
     }
+    if (ref & REF_LEAF && !has_entries(core, &core->leaves[ref & REF_INDEX], ids, &(PyObject *){NULL})) return REF_UNKNOWN;
     if (!(ref & REF_CHOICE)) return ref;
     const Node *node = &core->nodes[ref & REF_INDEX];
     for (u32 option = 0; option < node->slot; option++) {
-        TreeRef result = trace_miss(core, node_follow(node, option), ids, options);
+        TreeRef result = trace_miss(core, is_predicate, node_follow(node, option), ids, options);
         if (result == REF_UNKNOWN && *options) list_append_steal(options, PyLong_FromUnsignedLong(option));
-        if (result != REF_TRUE) return result;
+        if (result == REF_UNKNOWN || (is_predicate && result != REF_TRUE)) return result;
     }
     return REF_TRUE;
 }
 
-/* Returns None if a predicate's tree covers a state, and otherwise the options that lead to the missing edge. */
+/* Returns None if a tree covers a state, and otherwise the options that lead to the first missing edge or entry. */
 PyObject *Core_find_miss(CoreObject *self, PyObject *args) {
     unsigned tree;
     PyObject *sequence;
     if (!PyArg_ParseTuple(args, "IO", &tree, &sequence)) return NULL;
     const Core *core = &self->core;
-    if (!check_index((Py_ssize_t)tree - core->transition_count, core->predicate_count, "predicate")) return NULL;
+    if (!check_index(tree, core->transition_count + core->predicate_count, "tree")) return NULL;
     u32 *ids = parse_value_ids(core, sequence);
     PyObject *options = ids ? PyList_New(0) : NULL;
-    bool is_covered = options && trace_miss(core, core->trees[tree].root, ids, &options) != REF_UNKNOWN;
+    bool is_predicate = tree >= core->transition_count;
+    bool is_covered = options && trace_miss(core, is_predicate, core->trees[tree].root, ids, &options) != REF_UNKNOWN;
     free(ids);
     if (options && (is_covered || PyList_Reverse(options))) Py_CLEAR(options);
     return is_covered ? Py_NewRef(Py_None) : options;
@@ -226,13 +243,7 @@ static bool trace_lookups(const Core *core, TreeRef ref, const u32 *ids, PyObjec
         for (u32 option = 0; option < node->slot; option++)
             if (!trace_lookups(core, node_follow(node, option), ids, entries)) return false;
     } else if (ref & REF_LEAF) {
-        const Leaf *leaf = &core->leaves[ref & REF_INDEX];
-        for (u32 i = 0; i < leaf->count; i++) {
-            const BlockOp *op = &core->ops[leaf->ops[i].op];
-            for (const Write *write = op->writes; *entries && write < op->writes + op->count; write++)
-                if (write->kind == WRITE_APPLY && map_get(&core->maps[write->argument], ids[write->field]) == NO_ID)
-                    list_append_steal(entries, Py_BuildValue("(III)", 1, write->argument, ids[write->field]));
-        }
+        has_entries(core, &core->leaves[ref & REF_INDEX], ids, entries);
     }
     return ref != REF_UNKNOWN;
 }

@@ -25,7 +25,10 @@ INDEX_LIMIT = 1 << 31
 def get_layout(journal: Any) -> Layout:
     """Return the layout of a stored journal; raise `ValueError` if it is malformed."""
     match journal:
-        case [("layout", Layout(dict(parts), dict(watched), tuple(blocks), frozenset()) as layout), *_] if (
+        case [
+            ("layout", Layout(dict(parts), dict(watched), tuple(blocks), frozenset(), frozenset()) as layout),
+            *_,
+        ] if (
             type(journal) is list
             and _are_indexes([*parts, *watched, *blocks])
             and all(type(count) is int and 0 < count <= MAX_PARTS for count in parts.values())

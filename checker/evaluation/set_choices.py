@@ -1,0 +1,95 @@
+"""Splits a step's `choose` over a `SetOf`, so that each run depends only on the member that it chooses.
+
+The choice becomes three: a part, a bucket and a member (see `set_members`). Each member is still chosen exactly once,
+but in another order than the interpreter's. A run that selects an empty bucket of a set with members has no
+counterpart in the interpreter. It is *abandoned*, and counts as disabled.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+
+from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require
+from zabcheck.checker.evaluation.branch_selection import BranchSelector
+from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
+from zabcheck.checker.evaluation.set_members import MemberQuery, has_members, is_partitioned_set
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
+    from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator
+    from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
+
+T = TypeVar("T")
+
+
+class StepSelector(BranchSelector, SelectingContext):
+    """The step context of the transitions that may be split. They run on ``proxy``; ``fail`` records an assertion."""
+
+    def __init__(
+        self,
+        interner: ValueInterner,
+        tracker: TrackingAccessor,
+        proxy: Any,
+        fail: Callable[[str], None],
+        *,
+        is_symmetric: bool,
+    ) -> None:
+        super().__init__(interner, tracker, is_symmetric=is_symmetric)
+        self._proxy, self.fail = proxy, fail
+        self._is_labeled = False
+        # Whether the latest run split a choice, and whether it met other options than its image expected.
+        self.has_split_set = self._has_diverged = False
+        # If the latest run was abandoned: the length of its path then. The step may have caught the exception.
+        self.abandoned_at: int | None = None
+
+    def begin(self, choices: ChoiceEnumerator, image: LabeledConjunct | None, *, is_labeled: bool) -> None:
+        """Start a run that takes the options of ``image``, if any, and otherwise those of ``choices``."""
+        self._choices, self._image, self._is_labeled = choices, image, is_labeled
+        self.labeled_choices, self.abandoned_at = (), None
+        self.has_split_set = self._has_diverged = False
+
+    def require_image(self, image: LabeledConjunct) -> None:
+        """Raise `NoImageError` unless the latest run made exactly the choices of ``image``."""
+        if self._has_diverged or len(self.labeled_choices) != len(image):
+            raise NoImageError
+
+    def choose(self, count: int) -> int:
+        return self.select(range(count))
+
+    def select(self, options: Iterable[T]) -> T:
+        # A step replaces the proxy of a record that it assigns, so a labeler is valid for one choice.
+        self._labeler = OptionLabeler(self._proxy) if self._is_labeled else None
+        try:
+            candidates = (
+                self._select_bucket(options) if self._may_split(options) else list_candidates(options)
+            )
+            require(bool(candidates))
+            return self._take_option(candidates) if self.abandoned_at is None else candidates[0]
+        except NoImageError:
+            self._has_diverged = True
+            self._abandon()
+
+    def _may_split(self, options: object) -> bool:
+        """Return whether ``options`` is a set of the state on whose value the run does not depend yet."""
+        return (
+            self.abandoned_at is None
+            and is_partitioned_set(options)
+            and not self._tracker.fully_read.issuperset(MemberQuery(options).parts)
+        )
+
+    def _select_bucket(self, cell: object) -> Sequence[Any]:
+        """Return the members of the selected bucket. Only the first part's run represents an empty set."""
+        self.has_split_set, query = True, MemberQuery(cell)
+        part = query.parts[self._take_option(range(len(query.parts)))]
+        members = self._read_bucket(query, part)
+        if not members and (
+            part != query.parts[0] or any(query.project(p, has_members) for p in query.parts)
+        ):
+            self._abandon()
+        return members
+
+    def _abandon(self) -> NoReturn:
+        self.abandoned_at = len(self._tracker.path)
+        raise NotEnabled
