@@ -116,7 +116,7 @@ class Model(Generic[C]):
         self.spare_bounds_note = ""
         """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
         self.expects_unfired_transitions = False
-        """If true, a result does not warn that most transitions never fired."""
+        """If true, the result of a shipped model does not warn that most transitions never fired."""
         self.locate_violation: Callable[[Any, str, Collection[str]], Iterable[str]] = lambda *_: ()
         """Maps a violating state, the property's name and its rendered arguments to `Trace.source_lines`."""
         self.outcome_field = ""

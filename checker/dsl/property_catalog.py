@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
+from zabcheck.checker.diagnostics import abbreviate_names
 from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
 V = TypeVar("V")
 
@@ -30,6 +31,11 @@ class PropertyLabels(dict[str, str]):
 
     def __missing__(self, name: str) -> str:
         return name
+
+
+def format_names(names: Iterable[str], labels: PropertyLabels) -> str:
+    """List the labels of some properties. The main properties come first, because a long list is shortened."""
+    return abbreviate_names([labels[name] for name in sorted(names, key=lambda name: name not in labels)])
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, cast
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.counterexample.replay import build_violation_context
 from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
-from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
 from zabcheck.checker.dsl.scope import list_main_bounds, list_options
@@ -93,10 +92,11 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     may_hold = verdict != "violated" or problem.options.all_violations
     used_exemptions = {name: gap for name, gap in selection.exemptions.items() if name in hits and may_hold}
     remarks = (
-        *(remark for remark in on_pass if not isinstance(remark, Suggestion)),
+        *(r for r in on_pass if not isinstance(r, Suggestion) and not _concerns_unchecked(r, problem)),
         *(_describe_unchecked(problem) if verdict == "holds" or (stats.walks and may_hold) else ()),
         *_describe_empty_domains(problem),
         *_describe_low_coverage(problem, stats, vacuity_reasons),
+        *(_describe_unjudged(problem, stats) if verdict == "holds" else ()),
         *group_by_reason(RemarkKind.DETAIL, exempt),
         *([Remark(RemarkKind.DETAIL, ASYMMETRIC_START)] if problem.starts_asymmetric else []),
         *(Remark(RemarkKind.NOT_COVERED, text) for text in _describe_constraints(problem, stats)),
@@ -182,6 +182,12 @@ def _list_undecided_reasons(
         yield StopReason(StopCause.SYMMETRY, properties=names)
 
 
+def _concerns_unchecked(remark: str | Remark, problem: Problem) -> bool:
+    """Return whether a remark is about properties of which the search checked none."""
+    names = remark.properties if isinstance(remark, Remark) else ()
+    return bool(names) and not any(prop.name in names for prop in problem.selection.checked)
+
+
 def _describe_exemption(problem: Problem) -> str:
     return problem.model.spare_bounds_note or EXEMPT_AT_BOUND
 
@@ -201,7 +207,7 @@ def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:
     reasons = {
         t.name: "no instances, because over= is empty"
         for t in problem.model.transitions.values()
-        if t.name not in instantiated and not is_shipped_module(getattr(t.function, "__module__", None) or "")
+        if t.name not in instantiated and not t.is_shipped
     }
     return group_by_reason(RemarkKind.WARNING, reasons)
 
@@ -213,20 +219,42 @@ def _describe_low_coverage(
     if _is_partial(stats, problem):
         return ()
     if not problem.model.properties:
-        return (Remark(RemarkKind.WARNING, "the model declares no properties, so nothing was checked"),)
+        return (Remark(RemarkKind.NOT_COVERED, "the model declares no properties, so nothing was checked"),)
     steps = [t.name for t in problem.model.transitions.values() if not t.is_constraint]
     transitions, never = len(steps), sum(not stats.fired[name] for name in steps)
     if never == transitions:
         return (
             Remark(RemarkKind.WARNING, "no transition ever fired, so only the initial states were checked"),
         )
-    is_preset = problem.model.base is not problem.model  # leaves out transitions on purpose
+    # A preset leaves out transitions on purpose, and a pass names those of a user's model.
+    is_preset = problem.model.base is not problem.model
+    is_exempt = is_preset or problem.model.expects_unfired_transitions or _list_own_steps(problem)
     mostly_unfired = (
         (Remark(RemarkKind.WARNING, f"{never} of {transitions} transitions never fired"),)
-        if 2 * never > transitions and not (is_preset or problem.model.expects_unfired_transitions)
+        if 2 * never > transitions and not is_exempt
         else ()
     )
     return (*mostly_unfired, *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"))
+
+
+def _list_own_steps(problem: Problem) -> list[str]:
+    """Return the names of the transitions that the user has written."""
+    return [t.name for t in problem.model.transitions.values() if not (t.is_shipped or t.is_constraint)]
+
+
+def _describe_unjudged(problem: Problem, stats: SearchStats) -> Iterator[Remark]:
+    """Yield what the exhaustive search of a user's model has met, but no property has judged."""
+    if _is_partial(stats, problem) or not (steps := _list_own_steps(problem)):
+        return
+    gaps = []
+    if stats.terminal and all(p.kind is not PropertyKind.FINAL for p in problem.model.properties.values()):
+        states = "1 state has" if stats.terminal == 1 else f"{stats.terminal:,} states have"
+        gaps.append(
+            f"deadlocks ({states} no successor; to check them, declare the intended ends with `@model.final`)"
+        )
+    if unfired := [name for name in steps if not stats.fired[name]]:
+        gaps.append(f"transitions that never fired: {', '.join(unfired)}")
+    yield from (Remark(RemarkKind.NOT_COVERED, f"the check does not cover {gap}", gap) for gap in gaps)
 
 
 def _describe_constraints(problem: Problem, stats: SearchStats) -> Iterator[str]:

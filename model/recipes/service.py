@@ -168,6 +168,11 @@ class Coordination(Model[Any]):
     nodes: Callable[[Any], Iterable[Node]]
     """Returns the nodes that exist initially in a scope."""
 
+    def subject_in(self, scope: Any) -> str:
+        """Return the display name. By default it says "recipe", because ``election`` also suggests ZooKeeper's own."""
+        subject = super().subject_in(scope)
+        return f"the {subject} recipe" if subject == self.name else subject
+
 
 def coordination(
     name: str,

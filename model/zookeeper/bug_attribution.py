@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import KnownBug
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bounds import describe_bounds
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
@@ -56,9 +57,10 @@ def attribute_known_bugs(
 
 @model.pass_remarks
 def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
-    """Yield the bounds of a pass in words, and the known bugs that lie beyond them."""
+    """Yield the bounds of a pass in words, and the known bugs beyond them, by default those in the guarantees."""
     yield Remark(RemarkKind.BOUNDS, describe_bounds(scope))
-    yield from list_missed_bugs(scope, selected)
+    guarantees = () if scope.release == FIXED else tuple(STATEMENT_BY_GUARANTEE)
+    yield from list_missed_bugs(scope, selected or guarantees)
 
 
 def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
@@ -74,7 +76,7 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark
                 missed.append(f"{bug.name} ({' '.join(options) or f'see `zabcheck bugs {bug.name}`'})")
         if missed:
             brief = f"with other bounds, {{}} is violated by {join_with_and(missed)}"
-            yield Remark(RemarkKind.WARNING, brief.replace("{}", name, 1), brief, (name,))
+            yield Remark(RemarkKind.NOT_COVERED, brief.replace("{}", name, 1), brief, (name,))
 
 
 def _list_active_release_bugs(scope: Scope) -> list[Bug]:

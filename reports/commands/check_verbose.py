@@ -89,10 +89,13 @@ def show_result(console: Console, result: CheckResult, *, commands: Sequence[tup
     if result.plain_evaluations:
         compared = format_count(result.plain_evaluations, "evaluation")
         print_inline_list(console, f"{compared} cross-checked on plain Python objects")
+    checks_deadlocks = any(
+        p.kind == "final" and p.verdict != "not checked" for p in result.properties.values()
+    )
     print_inline_list(
         console,
         format_count(result.terminal_states, "terminal state"),
-        format_count(result.deadlocks, "deadlock"),
+        format_count(result.deadlocks, "deadlock") if checks_deadlocks else "deadlocks not checked",
     )
     for trace in (result.witness, result.undecided_run, result.counterexample, *result.other_violations):
         if trace:
@@ -210,8 +213,9 @@ def _show_transitions(console: Console, result: CheckResult) -> None:
         if result.counterexample and not result.is_exhaustive:
             label = "not fired before the search stopped"
         print_wrapped(console, Text(f"{label}: ", style="yellow").append(", ".join(unfired)), hanging=2)
+    noted = {note.function for note in result.search_notes}
     for name, coverage in result.transitions.items():
-        if coverage.advice:
+        if coverage.advice and name not in noted:
             print_wrapped(
                 console, Text().append(name, style="bold").append(f": {coverage.advice}"), hanging=2
             )

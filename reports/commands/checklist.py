@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from rich.cells import cell_len
 from rich.text import Text
 
-from zabcheck.checker.result import SUITE_NAME
-from zabcheck.reports.commands.guarantees import format_names
+from zabcheck.checker.result import SUITE_NAME, format_names
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import wrap_text

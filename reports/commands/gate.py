@@ -13,8 +13,8 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import PropertyLabels
-from zabcheck.reports.commands.guarantees import describe_vacuous, format_names
+from zabcheck.checker.result import PropertyLabels, format_names
+from zabcheck.reports.commands.guarantees import describe_vacuous
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped
@@ -74,10 +74,15 @@ class GateResult:
     not_covered: Sequence[str] = ()  # what a pass leaves out
     assumptions: Sequence[str] = ()
     warning: str = ""  # that the model relies on copying
+    merging_warning: str = ""  # that equal states of kazoo code are not merged
     restart_risks: Sequence[str] = ()  # the warnings for servers whose next start would go wrong
     unchecked: Sequence[str] = ()  # names of the guarantees for which a recording has too little evidence
     # The command's `Suite.locations_by_kind`, as (file, line). Files are relative to the gate file's directory.
     locations: Mapping[str, Sequence[tuple[str, int]]] = field(default_factory=dict)
+
+    @property
+    def model_warnings(self) -> tuple[str, ...]:
+        return tuple(filter(None, (self.warning, self.merging_warning)))
 
     @property
     def reason_with_hint(self) -> str:
@@ -177,7 +182,7 @@ def summarize_gate(
         print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Report", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if is_shortened else (),
-        warnings=tuple(dict.fromkeys(entry.result.warning for entry in entries if entry.result.warning)),
+        warnings=tuple(dict.fromkeys(text for entry in entries for text in entry.result.model_warnings)),
     )
 
 
@@ -228,7 +233,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     for entry in passed:
         _print_marked_line(console, entry, entry.result.description + ", as expected" * entry.expects_failure)
         not_covered = [Field("Not covered", text) for text in entry.result.not_covered]
-        warnings = filter(None, [entry.result.warning, *entry.result.restart_risks])
+        warnings = (*entry.result.model_warnings, *entry.result.restart_risks)
         print_fields(console, [*label_warnings(warnings), *not_covered])
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
@@ -246,8 +251,8 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
-    fields = Field("Warning", result.warning), Field("Action", result.hint)
-    width = len("Warning" if result.warning else "Action")
+    fields = *label_warnings(result.model_warnings), Field("Action", result.hint)
+    width = len("Warning" if result.model_warnings else "Action")
     print_fields(console, [field for field in fields if field.text], width)
     commands = ("Rerun", entry.command), ("Search", entry.search)
     print_next_commands(console, [(label, command) for label, command in commands if command], width)

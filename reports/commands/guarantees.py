@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import SUITE_NAME, RemarkKind, abbreviate_names
+from zabcheck.checker.result import SUITE_NAME, RemarkKind, format_names
 from zabcheck.reports.commands.walks import describe_walks
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Sequence
+    from collections.abc import Container, Iterator, Sequence
 
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
 
@@ -81,11 +81,6 @@ def describe_vacuous(names: Sequence[str], labels: PropertyLabels) -> str:
     return f" (vacuous: {format_names(names, labels)})" if names else ""
 
 
-def format_names(names: Iterable[str], labels: PropertyLabels) -> str:
-    """List the labels of some properties. The main properties come first, because a long list is shortened."""
-    return abbreviate_names([labels[name] for name in sorted(names, key=lambda name: name not in labels)])
-
-
 def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> Iterator[Field]:
     """Yield a labelled line for each remark, except those on known bugs, on the bounds, or of an ``omitted`` kind."""
     bug_remarks = set(map(str, result.known_bugs))
@@ -99,10 +94,7 @@ def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> I
 
 
 def label_remark(remark: Remark, labels: PropertyLabels) -> Field:
-    text = remark.brief or remark.text
-    if remark.properties:
-        text = text.replace("{}", format_names(remark.properties, labels), 1)
-    return Field(_REMARK_LABELS[remark.kind], text)
+    return Field(_REMARK_LABELS[remark.kind], remark.format_brief(labels))
 
 
 def list_context(result: CheckResult) -> tuple[str, ...]:

@@ -10,10 +10,10 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.checker.result import RemarkKind
+from zabcheck.checker.result import RemarkKind, format_names
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.commands.guarantees import format_names, label_remarks
+from zabcheck.reports.commands.guarantees import label_remarks
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES

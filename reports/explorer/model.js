@@ -175,7 +175,7 @@ function renderProperties() {
       .map((property) =>
         createListItem(
           createElement("strong", about.properties[property.name].label),
-          property.said.slice(property.name.length),
+          property.said.slice(about.properties[property.name].label.length),
         ),
       ),
   );

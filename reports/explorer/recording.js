@@ -11,6 +11,7 @@ const parseHash = (hash) => {
   return match ? Math.min(Number(match[1]), Math.max(about.count - 1, 0)) : null;
 };
 
+const getLabel = (property) => about.labels[property] ?? property;
 const goToEvent = (index) => navigateToHash(`#${index}`, renderLocation);
 
 async function renderLocation() {
@@ -66,7 +67,8 @@ function renderFindings() {
   const items = about.findings.map((finding, i) => {
     const details = createElement("details");
     const name = createElement("summary");
-    name.append(createElement("strong", finding.property), finding.doubt ? " is inconclusive" : " is violated");
+    const verdict = finding.doubt ? " is inconclusive" : " is violated";
+    name.append(createElement("strong", getLabel(finding.property)), verdict);
     const links = createElement("ul");
     links.append(
       ...finding.places.map(({ index, label }) => {
@@ -112,7 +114,7 @@ async function validatePrefix() {
           const classes = { violated: "violated", holds: "true" }[property.verdict] || "open";
           const checkCount = property.checked ? ` (${property.checked})` : "";
           return createPropertyItem(
-            property.name,
+            getLabel(property.name),
             `${property.verdict === "not decidable" ? "not checked" : property.verdict}${checkCount}`,
             classes,
             about.properties[property.name],

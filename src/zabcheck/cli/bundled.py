@@ -18,4 +18,4 @@ def announce_bundled(paths: Sequence[str]) -> None:
     from zabcheck.traces.ingest.bundled import refers_to_bundled
 
     if refers_to_bundled(paths):
-        print_stderr(f"zabcheck: note: '{paths[0]}' does not exist; reading the bundled example of that name")
+        print_stderr(f"zabcheck: note: reading the bundled example '{paths[0]}'")

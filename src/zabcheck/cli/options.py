@@ -9,6 +9,7 @@ from zabcheck import api
 from zabcheck.argument_types import IntegerParser, parse_memory, parse_seconds
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option, get_scope_overrides
+from zabcheck.cli.bundled import announce_bundled
 from zabcheck.cli.exit_status import print_stderr
 from zabcheck.cli.limits import run_phase
 from zabcheck.model import COMPONENTS, MODEL_NAMES
@@ -62,6 +63,8 @@ def add_query_options(parser: CommandParser, default_model: str = "") -> None:
 def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     """Build the query for ``model`` from the parsed scope, variants and search options."""
     scope, options = get_scope_overrides(args), parse_search_options(vars(args))
+    if api.reads_recording(model) and scope.get("recording"):
+        announce_bundled([str(scope["recording"])])
     return run_phase("applying the bounds", lambda: api.prepare_query(model, scope, options, args.variant))
 
 

@@ -22,7 +22,7 @@ from zabcheck.reports.text.sanitize import sanitize_line
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.checker.result import FieldChange
+    from zabcheck.checker.result import FieldChange, PropertyLabels
     from zabcheck.checker.stepping.explorer import Explorer, PathSearchResult
     from zabcheck.checker.stepping.stepper import PropertyStatus
 
@@ -105,6 +105,7 @@ class ModelEndpoints(Endpoints):
     def _describe_state(self, request: dict[str, Any]) -> dict[str, Any]:
         """Return the state at the end of the requested path, with its enabled steps and property values."""
         state = self._explorer.describe_state(*_parse_path(request))
+        labels = self._explorer.model.glossary.labels
         return {
             "taken": list(state.taken),
             "stopped": state.stopped,
@@ -123,7 +124,7 @@ class ModelEndpoints(Endpoints):
                 }
                 for step in state.enabled
             ],
-            "properties": [_serialize_evaluation(status) for status in state.statuses],
+            "properties": [_serialize_evaluation(status, labels) for status in state.statuses],
         }
 
     def _render_diagram(self, request: dict[str, Any]) -> dict[str, Any]:
@@ -192,10 +193,11 @@ def _serialize_changes(changes: Iterable[FieldChange]) -> list[dict[str, str]]:
     ]
 
 
-def _serialize_evaluation(status: PropertyStatus) -> dict[str, Any]:
+def _serialize_evaluation(status: PropertyStatus, labels: PropertyLabels) -> dict[str, Any]:
+    said = labels[status.prop.name] + str(status).removeprefix(status.prop.name)
     return {
         "name": status.prop.name,
         "holds": status.holds,
         "violated": status.violated,
-        "said": sanitize_line(str(status)) if status.violated or status.clause else "",
+        "said": sanitize_line(said) if status.violated or status.clause else "",
     }

@@ -89,6 +89,7 @@ class RecordingEndpoints(Endpoints):
             "findings": findings,
             "story": self._summarize_violation(outcome),
             "start": self._choose_initial_event(outcome, findings),
+            "labels": dict(outcome.labels),
             "properties": {
                 checked.property.name: checked.property.sentence for checked in outcome.properties
             },
@@ -102,7 +103,9 @@ class RecordingEndpoints(Endpoints):
                 if needs_attention(outcome) and describe_outcome(outcome)
                 else None
             )
-        headline = next(iter(describe_outcome(outcome)), f"{outcome.first.property} is violated")
+        headline = next(
+            iter(describe_outcome(outcome)), f"{outcome.labels[outcome.first.property]} is violated"
+        )
         return serialize_violation_summary(headline, self._renumber_lifecycle(outcome.followed))
 
     def _renumber_lifecycle(self, lifecycle: Lifecycle) -> Lifecycle:

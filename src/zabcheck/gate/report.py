@@ -84,6 +84,11 @@ class GateReport:
         remarks += tuple(
             f"Not covered: {text} ({', '.join(names)})" for text, names in names_by_omission.items()
         )
+        remarks += tuple(
+            f"Warning: {result.merging_warning} ({case.name})"
+            for case, (_, result) in zip(cases, self._results, strict=True)
+            if result.merging_warning
+        )
         warnings = tuple(
             build_warning(f"{case.name}: {result.warning}", self._locate(check, result, "warning"))
             for case, (check, result) in zip(cases, self._results, strict=True)

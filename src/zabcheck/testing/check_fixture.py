@@ -13,7 +13,13 @@ from zabcheck.checker.dsl.scope import format_title
 from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.model import RESTART_INPUTS
-from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_loader import (
+    ModelSource,
+    describe_missing_merging,
+    is_model_path,
+    load_model,
+    resolve_dotted_name,
+)
 from zabcheck.option_parsing import (
     REPORTING_OPTIONS,
     SEARCH_OPTIONS,
@@ -25,7 +31,7 @@ from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
-from zabcheck.testing.plugin import record_copy_warning
+from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, NOT_COVERED_PROPERTY, record_copy_warning
 from zabcheck.testing.schedule import Schedule
 
 if TYPE_CHECKING:
@@ -93,7 +99,7 @@ class ModelAssertions:
             _fail_check(self, query, result, "all checked properties to hold")
         if result.vacuous:  # appears in pytest's JUnit XML
             self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
-        self.item.user_properties += [("not_covered", text) for text in result.not_covered]
+        self.item.user_properties += [(NOT_COVERED_PROPERTY, text) for text in result.not_covered]
         return result
 
     def violated_by(self, name: str) -> CheckResult:
@@ -131,6 +137,8 @@ class ModelAssertions:
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         with fail_on_checker_error():
             query = self._build_query(*properties, witness=witness)
+            if warning := describe_missing_merging(self.model.scope.__module__):
+                self.item.user_properties.append((MERGING_WARNING_PROPERTY, warning))
             result = run_and_explain(query, self.words.get("engine"))
         record_copy_warning(self.item, result.copy_warning)
         return query, result

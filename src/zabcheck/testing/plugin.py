@@ -15,6 +15,8 @@ RECORDINGS_MARKER = "recordings"
 # The user property that holds a `CopyWarning`. Python's warnings would fail a suite that runs with ``-W error``.
 COPY_WARNING_PROPERTY = "copy_warning"
 RESTART_RISK_PROPERTY = "restart_risk"
+MERGING_WARNING_PROPERTY = "merging_warning"
+NOT_COVERED_PROPERTY = "not_covered"
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -39,20 +41,30 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """List the models that rely on copying and the servers at risk, whatever the outcome of their tests."""
-    warnings = {
-        text: report.nodeid
-        for reports in terminalreporter.stats.values()
-        for report in reports
-        for name, text in getattr(report, "user_properties", ())
-        if name in (COPY_WARNING_PROPERTY, RESTART_RISK_PROPERTY) and isinstance(text, str)
-    }
-    if warnings:
-        from zabcheck.reports.text.job_log import escape_line  # noqa: PLC0415 - only where it is used
+    """List the warnings of all tests, whatever their outcome, and what the passing checks leave out."""
+    warnings = _collect_tests(
+        terminalreporter, COPY_WARNING_PROPERTY, MERGING_WARNING_PROPERTY, RESTART_RISK_PROPERTY
+    )
+    gaps = _collect_tests(terminalreporter, NOT_COVERED_PROPERTY)
+    if warnings or gaps:
+        from zabcheck.checker.diagnostics import abbreviate_names  # noqa: PLC0415 - only where it is used
+        from zabcheck.reports.text.job_log import escape_line  # noqa: PLC0415 - as above
 
         terminalreporter.section("zabcheck warnings", yellow=True)
-        for text, test in warnings.items():
-            terminalreporter.line(escape_line(f"{test}: {text}"))
+        for label, tests_by_text in (("", warnings), ("Not covered: ", gaps)):
+            for text, tests in tests_by_text.items():
+                terminalreporter.line(escape_line(f"{abbreviate_names(list(tests))}: {label}{text}"))
+
+
+def _collect_tests(terminalreporter: pytest.TerminalReporter, *names: str) -> dict[str, dict[str, None]]:
+    """Return, for each text of the user properties with these names, the ids of its tests as an ordered set."""
+    tests: dict[str, dict[str, None]] = {}
+    for reports in terminalreporter.stats.values():
+        for report in reports:
+            for name, text in getattr(report, "user_properties", ()):
+                if name in names and isinstance(text, str):
+                    tests.setdefault(text, {})[report.nodeid] = None
+    return tests
 
 
 def record_copy_warning(item: pytest.Item, warning: CopyWarning | None) -> None:

@@ -61,7 +61,7 @@ def test_every_archive_is_a_demo_and_package_data():
 def test_name_gives_the_same_result_as_the_unpacked_directory(name, capsys):
     status, report, errors = run_validate(capsys, name)
     assert status == RECORDING_DEMOS[name].expected_status
-    assert errors == f"zabcheck: note: '{name}' does not exist; reading the bundled example of that name\n"
+    assert errors == f"zabcheck: note: reading the bundled example '{name}'\n"
     assert (SYNTHETIC_NOTE in report["remarks"]) == (name in INCIDENT_DEMOS)
     assert list(Path().iterdir()) == []
 

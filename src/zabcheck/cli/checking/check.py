@@ -6,7 +6,6 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.api import reads_recording
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.dsl.scope import format_flags
@@ -14,8 +13,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.cli.arguments import CommandParser, add_option, format_command, get_scope_overrides
-from zabcheck.cli.bundled import announce_bundled
+from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.regression_test import (
     add_test_option,
     check_test_destination,
@@ -130,8 +128,6 @@ def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query
             run_phase("opening the checkpoint", lambda: Path(args.resume).open("rb").close())  # a pipe blocks
         except OSError as error:
             raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
-    if reads_recording(model) and (recording := get_scope_overrides(args).get("recording")):
-        announce_bundled([str(recording)])
     query = build_query(model, args)
     args.query_words = (*args.query_words, *format_flags(query.adopted).split())  # for the printed commands
     return args, query
