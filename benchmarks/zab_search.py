@@ -10,14 +10,12 @@ Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolu
 from __future__ import annotations
 
 import argparse
-import os
-import re
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
 from _timing import TimedCheck, time_check
+from _tlc import time_tlc
 
 OPTIONS = ("servers", "timeouts", "transactions", "epochs", "restarts")
 INTERPRETED = (3, 1, 1, 2, 0)
@@ -75,46 +73,22 @@ def print_row(name: str, scope: tuple[int, ...], result: dict[str, object]) -> f
 def run_tlc(jar: Path, spec: Path, scope: tuple[int, ...]) -> tuple[int, float]:
     """Run TLC with a view that omits the last action's label; return the distinct states and the CPU time."""
     servers, timeouts, transactions, epochs, restarts = scope
-    with tempfile.TemporaryDirectory() as folder:
-        directory = Path(folder)
-        (directory / "Zab.tla").write_bytes(spec.read_bytes())
-        (directory / "MC.tla").write_text(
-            "---- MODULE MC ----\nEXTENDS Zab\n"
-            f"MCParameters == [MaxTimeoutFailures |-> {timeouts}, MaxTransactionNum |-> {transactions}, "
-            f"MaxEpoch |-> {epochs}, MaxRestarts |-> {restarts}]\n"
-            "MCView == <<state, zabState, acceptedEpoch, currentEpoch, history, lastCommitted, learners, cepochRecv, "
-            "ackeRecv, ackldRecv, sendCounter, connectInfo, leaderOracle, msgs, epochLeader, proposalMsgsLog, "
-            "violatedInvariants, [recorder EXCEPT !.pc = <<>>]>>\n====\n",
-            encoding="ascii",
-        )
-        constants = "\n".join(f"{label} = {label}" for label in LABELS)
-        members = ", ".join(f"s{n}" for n in range(1, servers + 1))
-        (directory / "MC.cfg").write_text(
-            f"SPECIFICATION Spec\nVIEW MCView\nCONSTANTS\n{constants}\nServer = {{{members}}}\n"
-            f"Parameters <- MCParameters\nINVARIANTS {PROPERTIES}\n",
-            encoding="ascii",
-        )
-        command = [
-            "java",
-            "-Xmx3g",
-            "-XX:+UseParallelGC",
-            "-cp",
-            str(jar.resolve()),
-            "tlc2.TLC",
-            "-workers",
-            "1",
-        ]
-        command += ["-deadlock", "-metadir", str(directory / "meta"), "-config", "MC.cfg", "MC.tla"]
-        before = os.times()
-        output = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False).stdout
-        after = os.times()
-    found = re.findall(
-        r"^(\d+) states generated, (\d+) distinct states found, 0 states left", output, re.MULTILINE
+    module = (
+        "---- MODULE MC ----\nEXTENDS Zab\n"
+        f"MCParameters == [MaxTimeoutFailures |-> {timeouts}, MaxTransactionNum |-> {transactions}, "
+        f"MaxEpoch |-> {epochs}, MaxRestarts |-> {restarts}]\n"
+        "MCView == <<state, zabState, acceptedEpoch, currentEpoch, history, lastCommitted, learners, cepochRecv, "
+        "ackeRecv, ackldRecv, sendCounter, connectInfo, leaderOracle, msgs, epochLeader, proposalMsgsLog, "
+        "violatedInvariants, [recorder EXCEPT !.pc = <<>>]>>\n====\n"
     )
-    if not found:
-        sys.exit(f"TLC did not finish:\n{output}")
-    seconds = after.children_user + after.children_system - before.children_user - before.children_system
-    return int(found[-1][1]), seconds
+    constants = "\n".join(f"{label} = {label}" for label in LABELS)
+    members = ", ".join(f"s{n}" for n in range(1, servers + 1))
+    configuration = (
+        f"SPECIFICATION Spec\nVIEW MCView\nCONSTANTS\n{constants}\nServer = {{{members}}}\n"
+        f"Parameters <- MCParameters\nINVARIANTS {PROPERTIES}\n"
+    )
+    files = {"Zab.tla": spec.read_text(encoding="utf-8"), "MC.tla": module, "MC.cfg": configuration}
+    return time_tlc(jar, "MC", files, "-deadlock")
 
 
 def compare_with_tlc(jar: Path, spec: Path) -> None:

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from zabcheck.checker.dsl.primitives import _sort_members
 from zabcheck.checker.evaluation.conjunct_images import NoImageError
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator
-from zabcheck.checker.evaluation.set_members import BUCKETS, filter_bucket, has_members
+from zabcheck.checker.evaluation.set_members import BUCKETS, has_members
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct, OptionLabeler
     from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
@@ -22,8 +22,8 @@ T = TypeVar("T")
 class BranchSelector:
     """Takes the options of one run, and records them in the path of ``tracker``."""
 
-    def __init__(self, interner: ValueInterner, tracker: TrackingAccessor, *, is_symmetric: bool) -> None:
-        self._interner, self._tracker, self._is_symmetric = interner, tracker, is_symmetric
+    def __init__(self, interner: ValueInterner, tracker: TrackingAccessor) -> None:
+        self._interner, self._tracker = interner, tracker
         self._choices = ChoiceEnumerator()
         # Set if the run will be compared with its images under the symmetry group.
         self._labeler: OptionLabeler | None = None
@@ -48,13 +48,15 @@ class BranchSelector:
             self.labeled_choices += (labeler.describe_choice(options, index),)
         return options[index]
 
-    def _read_bucket(self, query: MemberQuery, part: int) -> Sequence[Any]:
-        """Select a bucket of a part, unless the part has no match, and return its matching members."""
+    def _read_bucket(
+        self, query: MemberQuery, part: int, view: Callable[..., Any], symmetry: object
+    ) -> Sequence[Any]:
+        """Select a bucket of a part, unless the part has no match, and return its ``view``, such as `filter_bucket`."""
         if not query.project(part, has_members):
             return ()
         bucket = self._take_option(range(BUCKETS))
         # A new value of the part misses here first. Without this, each further bucket would miss too.
         for other in range(1, BUCKETS) if bucket == 0 else ():
-            arguments = query.class_keys, query.having, self._is_symmetric, other
-            self._interner.project(part, filter_bucket, arguments, self._tracker.ids[part])
-        return _sort_members(query.project(part, filter_bucket, self._is_symmetric, bucket))
+            arguments = query.class_keys, query.having, symmetry, other
+            self._interner.project(part, view, arguments, self._tracker.ids[part])
+        return _sort_members(query.project(part, view, symmetry, bucket))

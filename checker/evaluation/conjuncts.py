@@ -32,7 +32,7 @@ from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.dict_proxies import _Items, _Keys, _Values
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, evaluate_property
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
-from zabcheck.checker.evaluation.set_members import MemberQuery, is_partitioned_set
+from zabcheck.checker.evaluation.set_members import MemberQuery, filter_bucket, is_partitioned_set
 from zabcheck.checker.evaluation.state_proxies import FixedKeyDict, NestedFixedKeyDict
 
 if TYPE_CHECKING:
@@ -84,7 +84,7 @@ class ConjunctEvaluator(BranchSelector):
         *,
         is_symmetric: bool,
     ) -> None:
-        super().__init__(interner, tracker, is_symmetric=is_symmetric)
+        super().__init__(interner, tracker)
         self._proxy, self._poll = proxy, poll
         self._finely_split = finely_split
         self._has_sets = any(issubclass(field.cell, SetOf) for field in interner.schema.fields)
@@ -217,7 +217,8 @@ class ConjunctEvaluator(BranchSelector):
         """Return the selected member of a set as a tuple, which is empty if the selected bucket is."""
         tracker, parts, start = self._tracker, query.parts, len(self._tracker.path)
         self._split_parts.update(parts)
-        members = self._read_bucket(query, parts[self._take_option(range(len(parts)))])
+        part = parts[self._take_option(range(len(parts)))]
+        members = self._read_bucket(query, part, filter_bucket, self._labeler is not None)
         self._member_reads.update(range(start, len(tracker.path)))
         return (self._take_option(members),) if members else ()
 

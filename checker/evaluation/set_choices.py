@@ -3,20 +3,30 @@
 The choice becomes three: a part, a bucket and a member (see `set_members`). Each member is still chosen exactly once,
 but in another order than the interpreter's. A run that selects an empty bucket of a set with members has no
 counterpart in the interpreter. It is *abandoned*, and counts as disabled.
+
+With symmetry reduction, all images of a member share its bucket, which therefore has very many values. A run then
+selects one of those images, and is abandoned unless the set contains it.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
-from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require
+from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, _contains, list_candidates, require
 from zabcheck.checker.evaluation.branch_selection import BranchSelector
 from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
-from zabcheck.checker.evaluation.set_members import MemberQuery, has_members, is_partitioned_set
+from zabcheck.checker.evaluation.set_members import (
+    MemberQuery,
+    filter_bucket,
+    has_members,
+    is_partitioned_set,
+    list_bucket_images,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
+    from zabcheck.checker.dsl.values import Id
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator
     from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
@@ -33,10 +43,13 @@ class StepSelector(BranchSelector, SelectingContext):
         tracker: TrackingAccessor,
         proxy: Any,
         fail: Callable[[str], None],
-        *,
-        is_symmetric: bool,
+        mappings: list[dict[Id, Id]],
     ) -> None:
-        super().__init__(interner, tracker, is_symmetric=is_symmetric)
+        super().__init__(interner, tracker)
+        # Empty without symmetry reduction.
+        self._id_sets = frozenset(
+            frozenset(m[i] for m in mappings) for i in mappings[-1] if len(mappings) > 1
+        )
         self._proxy, self.fail = proxy, fail
         self._is_labeled = False
         # Whether the latest run split a choice, and whether it met other options than its image expected.
@@ -83,7 +96,12 @@ class StepSelector(BranchSelector, SelectingContext):
         """Return the members of the selected bucket. Only the first part's run represents an empty set."""
         self.has_split_set, query = True, MemberQuery(cell)
         part = query.parts[self._take_option(range(len(query.parts)))]
-        members = self._read_bucket(query, part)
+        if not self._id_sets:
+            members = self._read_bucket(query, part, filter_bucket, False)
+        elif members := self._read_bucket(query, part, list_bucket_images, self._id_sets):
+            members = (self._take_option(members),)
+            if not query.cell._accessor_.project_part(part, _contains, members):
+                self._abandon()
         if not members and (
             part != query.parts[0] or any(query.project(p, has_members) for p in query.parts)
         ):

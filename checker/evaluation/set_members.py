@@ -8,13 +8,15 @@ which the set has that member.
 
 from __future__ import annotations
 
+from functools import lru_cache
+from itertools import chain, permutations, product
 from typing import TYPE_CHECKING, Any, NamedTuple
 from zlib import crc32
 
 from zabcheck.checker.dsl.class_keys import find_classes, list_kind_keys
 from zabcheck.checker.dsl.primitives import SetOf, _filter_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
-from zabcheck.checker.dsl.values import Id, encode_canonical, permute
+from zabcheck.checker.dsl.values import Exact, Id, encode_canonical, permute
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -24,6 +26,8 @@ BUCKETS = 8
 
 # The names and values of the attributes that a member must have.
 Attributes = tuple[tuple[str, Any], ...]
+# The sets of interchangeable ids. No permutation changes this value.
+IdSets = frozenset[frozenset[Id]]
 
 
 class MemberQuery(NamedTuple):
@@ -88,3 +92,22 @@ def filter_bucket(
         for item in _filter_members(items, class_keys, having)
         if crc32(encode_canonical(permute(item, _ID_ERASER) if is_symmetric else item)) % BUCKETS == bucket
     )
+
+
+def list_bucket_images(
+    items: frozenset[Any],
+    class_keys: tuple[str, ...],
+    having: Attributes,
+    id_sets: IdSets,
+    bucket: int,
+) -> frozenset[Any]:
+    """Return all images of the members in one bucket. Unlike those members, they are the same in most states."""
+    members = filter_bucket(items, class_keys, having, True, bucket)
+    return frozenset().union(*(_list_images(Exact((member,)), id_sets) for member in members))
+
+
+@lru_cache(4096)
+def _list_images(member: Exact, id_sets: IdSets) -> frozenset[Any]:
+    ids = list(chain.from_iterable(id_sets))
+    orders = map(chain.from_iterable, product(*map(permutations, id_sets)))
+    return frozenset(permute(member[0], dict(zip(ids, order, strict=True))) for order in orders)

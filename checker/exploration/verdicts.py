@@ -249,9 +249,9 @@ def _describe_unjudged(problem: Problem, stats: SearchStats) -> Iterator[Remark]
     gaps = []
     if stats.terminal and all(p.kind is not PropertyKind.FINAL for p in problem.model.properties.values()):
         states = "1 state has" if stats.terminal == 1 else f"{stats.terminal:,} states have"
-        gaps.append(
-            f"deadlocks ({states} no successor; to check them, declare the intended ends with `@model.final`)"
-        )
+        cause = ", possibly because of a bound" * stats.has_reached_bound
+        remedy = "to check them, add a `@model.final` predicate that is true at intended ends"
+        gaps.append(f"deadlocks ({states} no successor{cause}; {remedy})")
     if unfired := [name for name in steps if not stats.fired[name]]:
         gaps.append(f"transitions that never fired: {', '.join(unfired)}")
     yield from (Remark(RemarkKind.NOT_COVERED, f"the check does not cover {gap}", gap) for gap in gaps)

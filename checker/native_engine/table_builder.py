@@ -152,9 +152,7 @@ class TableBuilder(ValueInterner):
             layout.finely_split,
             is_symmetric=len(mappings) > 1,
         )
-        self._selector = StepSelector(
-            self, self._tracker, self._state_proxy, self.fail, is_symmetric=len(mappings) > 1
-        )
+        self._selector = StepSelector(self, self._tracker, self._state_proxy, self.fail, mappings)
         # The transitions that have split a `choose` over a set. Their runs are memoized one at a time.
         self.split_steps: set[str] = set()
         # Those with a run that does not commute with the symmetry group, although the whole transition does.

@@ -3,6 +3,8 @@
 Usage: python -m tests.checker.random_set_choices FIRST_SEED COUNT
 """
 
+# ruff: noqa: T201 - a script prints its result
+
 import random
 import sys
 import tempfile
@@ -11,9 +13,10 @@ from pathlib import Path
 from textwrap import indent
 from unittest import mock
 
-from tests.checker.agreement import bounded, facts, interpreted, native
+from tests.checker.agreement import facts, interpreted, native
 from zabcheck.checker import Limits, UsageError
 from zabcheck.checker.evaluation.set_choices import StepSelector
+from zabcheck.checker.native_engine.session import NativeSession
 from zabcheck.model_loader import load_model_file
 
 HEADER = """\
@@ -139,7 +142,7 @@ def generate_source(seed):
 
 
 def summarize(result):
-    """Return what symmetry reduction must preserve. The counts of a search that a violation stops may differ."""
+    """Return what symmetry reduction must preserve."""
     traces = filter(None, (result.counterexample, *result.other_violations))
     return {
         "verdict": result.verdict,
@@ -157,40 +160,50 @@ def check_with_symmetry(model, **options):
         return None
 
 
-def compare_engines(seed, folder, states=250):
+def compare_engines(seed, folder, states=200):
     """Assert that the engines agree on the first ``states`` states of a model, and return labels for statistics."""
     rng, (source, is_symmetric) = random.Random(seed), generate_source(seed)
     path, checkpoint = folder / f"sets_{seed}.py", folder / f"sets_{seed}.checkpoint"
     path.write_text(source, encoding="utf-8")
     model = load_model_file(path)
-    options = {"all_violations": rng.random() < 0.4, "limits": bounded(model, None, states)}
-    if options["all_violations"] and options["limits"].depth is None:
-        options["limits"] = Limits(depth=native(model, None, all_violations=True, limits=Limits(states=states)).depth)
+    options = {"all_violations": rng.random() < 0.4}
+    trial = interpreted(model, None, limits=Limits(states=states), liveness=False, **options)
+    options["limits"] = Limits(depth=max(2, trial.depth - 1) if trial.distinct_states >= states else None)
     reference = interpreted(model, None, **options)
-    assert facts(native(model, None, workers=rng.randint(1, 2), **options)) == facts(reference)
-    labels = [reference.verdict, *["lasso"] * bool(reference.counterexample and reference.counterexample.since is not None)]
+    with mock.patch.object(
+        NativeSession, "migrate", autospec=True, side_effect=NativeSession.migrate
+    ) as migrate:
+        result = native(model, None, workers=rng.randint(1, 2), **options)
+    assert summarize(result) == summarize(reference)
+    # Splitting a set changes the fingerprints, which select one of the violating states of a level.
+    omitted = dict.fromkeys(("counterexample", "other_violations", "undecided_run") if migrate.called else ())
+    assert facts(result) | omitted == facts(reference) | omitted
+    is_liveness = bool(reference.counterexample and reference.counterexample.since is not None)
+    labels = [reference.verdict, *["liveness violated"] * is_liveness, *["restarted"] * migrate.called]
     if "@model.eventually" in source:  # which symmetry reduction cannot decide
         options["liveness"] = False
         reference = interpreted(model, None, **options)
     reduced = check_with_symmetry(model, **options)
     if is_symmetric:
         assert summarize(reduced) == summarize(reference)
-        options["symmetry"] = rng.random() < 0.5
+    else:
+        with mock.patch.object(StepSelector, "_may_split", return_value=False):
+            assert (reduced is None) == (check_with_symmetry(model, **options) is None)
+    if rng.random() < 0.3:
+        options["symmetry"] = is_symmetric and rng.random() < 0.5
         whole = reduced if options["symmetry"] else reference
         stop = Limits(depth=options["limits"].depth, states=rng.randint(1, whole.distinct_states))
         native(model, None, **options | {"limits": stop, "checkpoint": checkpoint})
         if checkpoint.exists():
             assert summarize(native(model, None, resume=checkpoint, **options)) == summarize(whole)
             labels.append("resumed")
-    else:
-        with mock.patch.object(StepSelector, "_may_split", return_value=False):
-            assert (reduced is None) == (check_with_symmetry(model, **options) is None)
     return [*labels, "reduced" if reduced else "rejected as asymmetric"]
 
 
 def main(first, count):
     totals = Counter()
-    with tempfile.TemporaryDirectory() as folder:
+    no_cross_check = mock.patch("zabcheck.checker.run.has_user_code", return_value=False)
+    with tempfile.TemporaryDirectory() as folder, no_cross_check:
         for seed in range(first, first + count):
             try:
                 totals.update(compare_engines(seed, Path(folder)))

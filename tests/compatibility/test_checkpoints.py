@@ -18,12 +18,14 @@ from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from tests.compatibility.command_surface import run_json
 from zabcheck.checker import CheckpointError, Limits, Options, check
 from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
+from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
 
 TWO_SERVERS = {"servers": 2}
 CHECKPOINTS = Path(__file__).parent / "checkpoints"
+NETWORK = Path(__file__).parent / "user_files/network_model.py"
 RELEASE = Path(__file__).parent / "data/53db6445"
 SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
 LATER_SEARCHES = {
@@ -97,13 +99,22 @@ def test_a_search_of_a_later_release_keeps_its_states_and_ends_like_an_uninterru
         ),
         ("a4ecc25-user-model", TWO_PHASE_COMMIT, {}, {"store": "exact"}),
         ("0.2.0-zab", "zab", TWO_SERVERS, {}),
+        ("50ce8322-network", NETWORK, {}, {}),
+        ("50ce8322-network-symmetry", NETWORK, {}, {"symmetry": True}),
     ],
 )
 def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, options):
     path, model = unpack(name, tmp_path), load_model(model)
     migrated = native(model, scope, resume=path, checkpoint=path, limits=Limits(depth=1), **options)
-    assert migrated.distinct_states > 100
+    assert (migrated.symmetric_states or migrated.distinct_states) > 100
     assert facts(native(model, scope, resume=path, **options)) == facts(native(model, scope, **options))
+
+
+def test_choices_that_50ce8322_stored_select_the_same_members():
+    steps = ["greet(a) #0", "greet(b) #0", "greet(b) #1", "deliver() #0", "deliver() #0", "deliver() #2"]
+    model = load_model(NETWORK)
+    state = Explorer(model, model.scope()).describe_state(0, steps)
+    assert (state.stopped, dict(state.fields)["network"]) == ("", "{⟨hello, b, c⟩, ⟨welcome, a, b⟩}")
 
 
 @pytest.mark.parametrize(

@@ -44,6 +44,8 @@ SEARCHES = {
     "zookeeper-abstract": ("zookeeper --servers 2 --election abstract --release fixed", 10, None),
     "recipe": ("lock --expiries 0 --losses 0", 7, None),
     "user-model": ("lock_model.py --clients 5", 4, None),
+    "network": ("network_model.py", 7, None),
+    "network-symmetry": ("network_model.py --symmetry", 7, None),
     "kazoo": ("printer.py --losses 0 --expiries 0", 9, None),
     "kazoo-crashes": ("printer.py --losses 0 --expiries 0 --crashes 1", 9, None),
 }

@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from tests.explorer.conftest import call_api, serve, wait_for_position
 from tests.traces.story import legal
+from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Notified, Recording
@@ -145,3 +146,13 @@ def test_page_is_accessible_and_fits_viewport(page: Page, rejected: PageServer) 
     assert tab.evaluate("document.documentElement.scrollWidth <= window.innerWidth")
     assert tab.inner_text("#title") == HOSTILE
     assert tab.locator("img").count() == 0
+
+
+def test_bundled_recording_shows_the_names_that_the_terminal_uses(page: Page, tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    with serve(load_endpoints(["lost-write"])[0]) as server:
+        tab = page.open(server.address)
+        tab.click("#judge")
+        tab.wait_for_selector("#properties li")
+        text = tab.text_content("body")
+    assert ("CommittedSurvives is violated" in text, "P1s" in text, "P2" in text) == (True, False, False)

@@ -10,6 +10,7 @@ import pytest
 from tests.traces import outages
 from zabcheck import validate
 from zabcheck.checker.errors import UsageError
+from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.demo import INCIDENT_DEMOS, RECORDING_DEMOS
 from zabcheck.cli.main import main
 from zabcheck.traces.ingest.bundled import ARCHIVES, SYNTHETIC_MARKER, SYNTHETIC_NOTE, load_bundled_files
@@ -75,6 +76,14 @@ def test_trace_reads_a_bundled_recording(capsys):
     captured = capsys.readouterr()
     assert "no-quorum/s1/zookeeper.log:" in captured.out
     assert SYNTHETIC_NOTE in captured.err
+
+
+@pytest.mark.parametrize("arguments", ["no-quorum", "restart --from lost-volume"])
+def test_explorer_opens_a_bundled_recording(arguments, capsys):
+    load_endpoints(arguments.split())
+    assert (
+        capsys.readouterr().err == f"zabcheck: note: reading the bundled example '{arguments.split()[-1]}'\n"
+    )
 
 
 def test_substitution_is_announced_despite_quiet(capsys):
