@@ -73,9 +73,11 @@ class FallbackMonitor:
         return {name: note.detail for name, note in self.notes.items()}
 
     def add_advice(self, stats: SearchStats) -> None:
-        """Add the advice to ``stats``, and the notes on the user's own functions."""
-        stats.advice = self.advice
-        stats.search_notes += self.reported_notes
+        """Add the advice to ``stats``. That on a property or on a set's reads also becomes a note of the result."""
+        stats.advice, properties = self.advice, self._problem.model.properties
+        stats.search_notes += [
+            n for n in self.reported_notes if n.function in properties or n.kind is NoteKind.WHOLE_SET_READ
+        ]
 
     def note_whole_set_reads(self, builder: TableBuilder, states: int) -> None:
         """Add a note for each transition that reads all of a growing set, unless it has one."""

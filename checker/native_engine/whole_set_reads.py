@@ -69,7 +69,7 @@ class WholeSetReads:
                     "bound the steps that add members instead" if transitions[name].is_constraint else remedy
                 )
                 detail = f"reads all of the growing set {label}, which is slow; {advice}"
-                yield SearchNote(NoteKind.FREQUENT_MISSES, lines[name], detail, function=name)
+                yield SearchNote(NoteKind.WHOLE_SET_READ, lines[name], detail, function=name)
 
 
 def _is_growing_frozenset(values: list[object], states: int) -> bool:
