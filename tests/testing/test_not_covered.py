@@ -34,8 +34,10 @@ def count(s):
 DEAD_STEP = "@model.transition()\ndef jump(s):\n    require(s.n < 0)\n"
 INVARIANT = "model.invariant(name='small')(lambda s: s.n < 3)\n"
 FINAL = "model.final(lambda s: s.n == 2)\n"
-DEADLOCKS = "deadlocks (1 state has no successor; "
+DEADLOCKS = (
+    "deadlocks (1 state has no successor; "
     "to check them, add a `@model.final` predicate that is true at intended ends)"
+)
 AT_BOUND = DEADLOCKS.replace("successor", "successor, possibly because of a bound")
 UNFIRED = "transitions that never fired: jump"
 NO_PROPERTY = "the model declares no properties, so nothing was checked"

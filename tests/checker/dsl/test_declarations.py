@@ -126,9 +126,8 @@ def test_an_iterator_may_be_the_domain_of_one_declaration(tmp_path):
 
 def test_warns_of_a_transition_without_instances(tmp_path):
     source = "model.transition(name='wait', over=lambda scope: ())(lambda s, n: None)\nmodel.goal()(State.is_small)"
-    (remark,) = check_source(tmp_path, source).typed_remarks
-    assert remark.kind is RemarkKind.WARNING
-    assert "wait" in str(remark)
+    remarks = check_source(tmp_path, source).typed_remarks
+    assert [r.kind for r in remarks if "wait" in r.text] == [RemarkKind.WARNING, RemarkKind.NOT_COVERED]
 
 
 def test_a_preset_may_replace_the_initial_states(tmp_path):

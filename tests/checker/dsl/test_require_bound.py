@@ -164,7 +164,7 @@ def test_a_resumed_search_remembers_that_a_bound_disabled_a_step(tmp_path, depth
         check(model, None, Options(limits=Limits(depth=depth if names else 2), checkpoint=path))
         result = check(model, None, Options(resume=path))
         assert list_bounded(result) == list_bounded(check(model)) == names
-        assert [text.endswith("can hide a livelock") for text in result.not_covered] == [True] * bool(names)
+        assert sum(text.endswith("can hide a livelock") for text in result.not_covered) == bool(names)
         path.unlink()
 
 

@@ -86,6 +86,7 @@ EXERCISED: dict[str, Callable[[Model[Scope]], Any]] = {
 @pytest.mark.parametrize("case", VACUOUS)
 def test_vacuous_property_is_reported_with_its_reason(golden: Any, case: str) -> None:
     model = make_counter()
+    model.final(lambda s: s.n == s.limit)
     VACUOUS[case](model)
     result = agree(model, Scope())
     outcome = result.properties["P"]
@@ -97,6 +98,7 @@ def test_vacuous_property_is_reported_with_its_reason(golden: Any, case: str) ->
 @pytest.mark.parametrize("case", EXERCISED)
 def test_exercised_property_is_not_vacuous(case: str) -> None:
     model = make_counter()
+    model.final(lambda s: s.n == s.limit)
     EXERCISED[case](model)
     result = agree(model, Scope())
     assert (result.verdict, result.properties["P"].vacuous, result.remarks) == ("holds", False, ())
