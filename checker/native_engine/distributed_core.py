@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 STOP_PRIORITY = (_core.STOP_NONE, _core.STOP_TIME, _core.STOP_STATES, _core.STOP_MISSES, _core.STOP_MEMORY)
 # The seconds, for each rank of the job, after which a rank sends and receives even if no outbox is full.
 SEND_INTERVAL = 0.001
+# The bits of a fingerprint that identify a state in the edge log.
+EDGE_LOG_KEY_MASK = (1 << 64) - 1
 
 
 class Shard(_core.Core):

@@ -18,7 +18,7 @@ from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.symmetry import build_symmetry_group, has_symmetric_initial_states
 from zabcheck.checker.exploration.watchdog import raise_if_preempted
 from zabcheck.checker.native_engine import block_selection
-from zabcheck.checker.native_engine.distributed_core import DistributedCore
+from zabcheck.checker.native_engine.distributed_core import EDGE_LOG_KEY_MASK, DistributedCore
 from zabcheck.checker.native_engine.journal_migration import migrate_journal
 from zabcheck.checker.native_engine.memory_budget import MemoryBudget
 from zabcheck.checker.native_engine.mpi import MpiWorld
@@ -48,9 +48,6 @@ CORE_PROPERTY_KINDS = {
 
 # The paths for symmetric images that retain as much memory as the budget reserves for one evaluation.
 IMAGE_PATHS_PER_EVALUATION = 3
-
-# The bits of a fingerprint that identify a state in the edge log.
-EDGE_LOG_KEY_MASK = (1 << 64) - 1
 
 
 class NativeSession:

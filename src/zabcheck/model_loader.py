@@ -32,17 +32,6 @@ def is_model_path(argument: str) -> bool:
     return strip_function_name(argument).suffix == ".py" or os.sep in argument
 
 
-def describe_missing_merging(scope_module: str) -> str:
-    """Return a warning if the module is that of kazoo code's scope, and this interpreter cannot merge its states."""
-    if not scope_module.startswith("zabcheck.testing.kazoo."):
-        return ""
-    from zabcheck.testing.kazoo.frame_stack import CAN_READ_FRAMES, READABLE_INTERPRETERS  # noqa: PLC0415 - loads kazoo
-
-    if CAN_READ_FRAMES:
-        return ""
-    return f"state merging is off, so the search of a polling loop does not end; use {READABLE_INTERPRETERS}"
-
-
 def strip_function_name(argument: str) -> Path:
     """Return the file part of a model argument: ``my_lock.py`` for ``my_lock.py:work``."""
     return Path(re.sub(r"(?<=\.py):\w+$", "", argument))

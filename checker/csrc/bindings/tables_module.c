@@ -181,7 +181,8 @@ static bool has_entries(const Core *core, const Leaf *leaf, const u32 *ids, PyOb
     for (u32 i = 0; i < leaf->count; i++) {
         const BlockOp *op = &core->ops[leaf->ops[i].op];
         for (const Write *write = op->writes; write < op->writes + op->count; write++) {
-            if (write->kind != WRITE_APPLY || map_get(&core->maps[write->argument], ids[write->field]) != NO_ID) continue;
+            if (write->kind != WRITE_APPLY || map_get(&core->maps[write->argument], ids[write->field]) != NO_ID)
+                continue;
             is_complete = false;
             if (*entries) list_append_steal(entries, Py_BuildValue("(III)", 1, write->argument, ids[write->field]));
         }
@@ -198,7 +199,8 @@ static TreeRef trace_miss(const Core *core, bool is_predicate, TreeRef ref, cons
         u32 id = ids[slot->field];
         ref = node_lookup(node, slot->projection_mask ? slot->map_entries[id] : id + 1);
     }
-    if (ref & REF_LEAF && !has_entries(core, &core->leaves[ref & REF_INDEX], ids, &(PyObject *){NULL})) return REF_UNKNOWN;
+    if (ref & REF_LEAF && !has_entries(core, &core->leaves[ref & REF_INDEX], ids, &(PyObject *){NULL}))
+        return REF_UNKNOWN;
     if (!(ref & REF_CHOICE)) return ref;
     const Node *node = &core->nodes[ref & REF_INDEX];
     for (u32 option = 0; option < node->slot; option++) {

@@ -13,13 +13,7 @@ from zabcheck.checker.dsl.scope import format_title
 from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.model import RESTART_INPUTS
-from zabcheck.model_loader import (
-    ModelSource,
-    describe_missing_merging,
-    is_model_path,
-    load_model,
-    resolve_dotted_name,
-)
+from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
 from zabcheck.option_parsing import (
     REPORTING_OPTIONS,
     SEARCH_OPTIONS,
@@ -33,6 +27,7 @@ from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
 from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, NOT_COVERED_PROPERTY, record_copy_warning
 from zabcheck.testing.schedule import Schedule
+from zabcheck.testing.state_merging import describe_missing_merging
 
 if TYPE_CHECKING:
     import pytest

@@ -322,9 +322,9 @@ def test_other_variants_take_the_bounds_of_the_base_model(preset):
             assert own.items() >= base.items()
 
 
-@pytest.mark.parametrize(("options", "is_ticked"), [("failover", True), ("zookeeper --ghosts 0", False)])
+@pytest.mark.parametrize(("options", "is_ticked"), [("failover --election coarse", True), ("fle", False)])
 def test_pass_of_a_release_names_its_bugs_in_the_ticked_guarantees(zabcheck, options, is_ticked):
-    query = *options.split(), "--servers", "2", "--election", "coarse", "--release", "3.9.5"
+    query = *options.split(), "--servers", "2", "--release", "3.9.5"
     assert zabcheck("check", *query, "--json", "result.json").status == 0
     gaps = " ".join(read_json("result.json")["not_covered"])
     for text in (

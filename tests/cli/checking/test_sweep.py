@@ -74,7 +74,10 @@ def test_checks_every_combination(model: str, tmp_path: Path, capsys, golden) ->
     golden(first)
     assert header.split() == ["--most", "--step", "verdict", "states", "time"]
     assert rows[4].split()[:4] == ["3", "1", "violated", "4"]
-    assert rows[6].endswith(f"zabcheck check {model} --most 3 --step 1")
+    assert rows[6].startswith("  Not covered: deadlocks")
+    assert next(row for row in rows if "zabcheck check" in row).endswith(
+        f"zabcheck check {model} --most 3 --step 1"
+    )
 
 
 def test_one_incomplete_scope_makes_the_sweep_incomplete(model: str, zabcheck, golden_output) -> None:
