@@ -191,7 +191,8 @@ def test_reports_say_what_the_passes_do_not_cover(checkout):
     )
     run_gate(checkout, text, "--junit", "out.xml", "--markdown", "out.md")
     for report in (read_junit(checkout).findtext(".//system-out"), (checkout / "out.md").read_text()):
-        liveness, history = re.findall(r"(?m)^Not covered: (.*)", report)
+        deadlocks, liveness, history = re.findall(r"(?m)^Not covered: (.*)", report)
+        assert deadlocks.startswith("deadlocks (1 state has no successor, possibly because of a bound")
         assert re.fullmatch(
             r"liveness beyond the bounds.*\(check .*--limit 1.*, check .*--limit 2.*\)", liveness
         )
