@@ -10,6 +10,7 @@ import pytest
 from tests.traces import outages
 from zabcheck import validate
 from zabcheck.checker.errors import UsageError
+from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.demo import INCIDENT_DEMOS, RECORDING_DEMOS
 from zabcheck.cli.main import main
 from zabcheck.traces.ingest.bundled import ARCHIVES, SYNTHETIC_MARKER, SYNTHETIC_NOTE, load_bundled_files
@@ -61,7 +62,7 @@ def test_every_archive_is_a_demo_and_package_data():
 def test_name_gives_the_same_result_as_the_unpacked_directory(name, capsys):
     status, report, errors = run_validate(capsys, name)
     assert status == RECORDING_DEMOS[name].expected_status
-    assert errors == f"zabcheck: note: '{name}' does not exist; reading the bundled example of that name\n"
+    assert errors == f"zabcheck: note: reading the bundled example '{name}'\n"
     assert (SYNTHETIC_NOTE in report["remarks"]) == (name in INCIDENT_DEMOS)
     assert list(Path().iterdir()) == []
 
@@ -75,6 +76,14 @@ def test_trace_reads_a_bundled_recording(capsys):
     captured = capsys.readouterr()
     assert "no-quorum/s1/zookeeper.log:" in captured.out
     assert SYNTHETIC_NOTE in captured.err
+
+
+@pytest.mark.parametrize("arguments", ["no-quorum", "restart --from lost-volume"])
+def test_explorer_opens_a_bundled_recording(arguments, capsys):
+    load_endpoints(arguments.split())
+    assert (
+        capsys.readouterr().err == f"zabcheck: note: reading the bundled example '{arguments.split()[-1]}'\n"
+    )
 
 
 def test_substitution_is_announced_despite_quiet(capsys):
