@@ -56,12 +56,14 @@ done
 printf "%s\n" "$found" "$home" "${logs:-/var/log/$usual}"'
 
 # Arguments: a directory, and a subdirectory that need not exist. Prints INODE/NAME for the regular files in the latter.
+# A broken link in version-2 is listed too, so that its copy fails.
 LIST='
 cd -- "$1" || exit
-[ -e "$2" ] || exit 0
+[ -e "$2" ] || [ -L "$2" ] || exit 0
 cd "./$2" && ls >/dev/null || exit
 for file in *; do
     case $file in *[[:cntrl:]]*) [ "$(printf "%s." "$file" | wc -l)" -eq 0 ] || continue ;; esac
+    [ -e "$file" ] || [ ! -L "$file" ] || [ "$2" != version-2 ] || printf "0/%s\n" "$file"
     [ ! -f "$file" ] || ls -iL "./$file" 2>/dev/null | { read -r inode rest && printf "%s/%s\n" "$inode" "$file"; } || true
 done'
 
@@ -386,6 +388,13 @@ copy_data() {
         copy_files "$1" "$data" version-2 '/(acceptedEpoch|currentEpoch|currentEpoch\.tmp|updatingEpoch)$'
 }
 
+# Arguments: dataDir or dataLogDir, and the prefix of the files with which ZooKeeper does not start in it.
+note_misplaced() {
+    list_files "$staging/listed" "$1" version-2 "/$2\\." 2>/dev/null && [ -s "$staging/listed" ] || return 0
+    warn "ZooKeeper does not start with $2.* files in '$1/version-2'; they are left out"
+    while IFS=/ read -r _ file; do printf '%s\n' "$1/version-2/$file"; done <"$staging/listed" >>"$target/misplaced-files.txt"
+}
+
 copy_logs() {
     if [ -z "$logs" ]; then
         save_container_log "$1" || warn "cannot read the log of '$name': $error"
@@ -557,5 +566,11 @@ if [ -n "$is_whole" ]; then
     move_files "$staging/copy/version-2" "$target/version-2"
 else
     warn "the data directory is left out"
+    rm -f "$target/myid" # alone, it would stand for an empty disk
+fi
+rm -f "$target/misplaced-files.txt"
+if [ -n "$data_log" ] && [ "${data_log%/}" != "${data%/}" ]; then
+    note_misplaced "$data" log
+    note_misplaced "$data_log" snapshot
 fi
 finish

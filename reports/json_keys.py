@@ -232,11 +232,21 @@ SERVER_DISK: Keys = (
 START_ORDER: Keys = (
     *("first", "leaders", "is_harmful", JsonKey("dropped", ZXID_RANGE), "diverged", "stranded", "is_certain"),
 )
+DOUBT: Keys = ("kind", "servers", "detail")
 RESTART: Keys = (
     JsonKey("disks", SERVER_DISK),
     JsonKey("orders", START_ORDER),
-    JsonKey("limitations", ("kind", "servers", "detail")),
+    JsonKey("limitations", DOUBT),
     "notes",
+)
+
+# traces/results/plan.py
+
+PLAN_OPERATION: Keys = ("server", "path", "target", "files", "size")
+PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count")
+PLAN_LOSS: Keys = (
+    *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
+    *(JsonKey("after", is_text=True), "avoided_by"),
 )
 
 # model/zookeeper/catalog/bugs.py

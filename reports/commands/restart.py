@@ -1,30 +1,23 @@
-"""The report of ``check restart``: the disks, the start orders and the action, as text and as JSON."""
+"""The report of ``check restart``: the recovery plan, the disks and the start orders, as text and as JSON."""
 
 from __future__ import annotations
 
-import io
 from collections import defaultdict
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_known_bugs
+from zabcheck.reports.commands.plan import LABEL_WIDTH, ROWS, choose_layout, print_plan, serialize_plan
 from zabcheck.reports.json_keys import serialize
+from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
-from zabcheck.reports.text.restart import (
-    describe_action,
-    describe_disk,
-    describe_doubts,
-    describe_order,
-    describe_remedies,
-    describe_risk,
-)
-from zabcheck.reports.tty.console import create_console, print_with_prefix
-from zabcheck.reports.tty.summary import Field, Summary, print_summary
-from zabcheck.traces.results.restart import DoubtKind
+from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
+from zabcheck.reports.text.restart import describe_disk, describe_doubts, describe_order, describe_risk
+from zabcheck.reports.tty.console import print_with_prefix
+from zabcheck.reports.tty.summary import Field, Summary
+from zabcheck.traces.results.restart import DiskKind, DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -34,11 +27,19 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.restart import RestartResult, StartOrder
     from zabcheck.traces.results.restart_check import RestartCheck
 
-# The terminal that the short report fits.
-ROWS, COLUMNS = 24, 80
-# The lines that it omits to fit, in that order.
-_OPTIONAL_FIELDS = ("Search", "What if", "Input", "Known bug", "Note", "At risk", "Warning", "See why")
-_MARK_STYLES = {"✓": "green", "!": "yellow", "✗": "bold red"}
+# The parts that the short report omits to fit the terminal, in that order.
+_OPTIONAL_PARTS = (
+    "Search",
+    "What if",
+    "Input",
+    "Known bug",
+    "Bounds",
+    "disks",
+    "See why",
+    "orders",
+    "At risk",
+)
+_MARK_STYLES = {"✓": "green", "!": "yellow", "?": "yellow", "✗": "bold red"}
 
 Row = tuple[str, ...]
 
@@ -47,54 +48,53 @@ def summarize_restart(
     result: RestartCheck, commands: Sequence[tuple[str, str]] = (), *, is_verbose: bool = False
 ) -> Summary:
     """Return the report. Unless it is verbose, orders with equal results share a row until it fits the terminal."""
-    restart = result.restart
+    restart, order_count = result.restart, len(result.restart.orders)
+    doubts = {doubt.kind for doubt in restart.limitations}
     statistics = (
         f"{format_count(result.distinct_states, 'distinct state')}, {format_duration(result.seconds)}"
     )
-    full = Summary(
-        result.verdict,
-        _describe_headline(result),
-        print_body=partial(_print_tables, restart, len(restart.orders)),
-        caveats=tuple(_list_fields(result)),
-        statistics=Field("Search", statistics) if result.distinct_states else None,
-        next_commands=tuple(commands),
-    )
-    if is_verbose:
-        return full
-    group_count = len({describe_order(order) for order in restart.orders})
-    layouts = (
-        replace(
-            _omit_fields(full, _OPTIONAL_FIELDS[:omitted]), print_body=partial(_print_tables, restart, rows)
+
+    def lay_out(omitted: Sequence[str], order_row_count: int) -> Summary:
+        def print_body(console: Console) -> None:
+            if result.plan:
+                print_plan(console, result.plan, is_verbose=is_verbose)
+            if has_disks := "disks" not in omitted and DoubtKind.UNREADABLE not in doubts:
+                _print_disks(result, console)
+            if has_orders := restart.orders and "orders" not in omitted:
+                rows = _fold_orders(restart, order_row_count)
+                _print_table(console, [("  Start first", "Leader", "Result"), *rows])
+            if has_disks or has_orders:
+                console.print()
+
+        return Summary(
+            result.verdict,
+            _describe_headline(result),
+            details=tuple(each for each in _list_causes(restart) if each.label not in omitted),
+            print_body=print_body,
+            caveats=tuple(each for each in _list_caveats(result) if each.label not in omitted),
+            statistics=Field("Search", statistics)
+            if result.distinct_states and "Search" not in omitted
+            else None,
+            next_commands=tuple(each for each in commands if each[0] not in omitted),
+            label_width=LABEL_WIDTH,
         )
-        for fewest in (max(group_count, min(len(restart.orders), 3)), 2)
-        for omitted in range(len(_OPTIONAL_FIELDS) + 1)
-        for rows in range(max(min(len(restart.orders), ROWS // 2), fewest), fewest - 1, -1)
+
+    if is_verbose:
+        return lay_out((), order_count)
+    fewest = max(min(len({describe_order(order) for order in restart.orders}), 4), min(order_count, 3))
+    return choose_layout(
+        lay_out(_OPTIONAL_PARTS[:omitted], rows)
+        for omitted in range(len(_OPTIONAL_PARTS) + 1)
+        for rows in range(max(min(order_count, ROWS // 2), fewest), fewest - 1, -1)
     )
-    for layout in layouts:
-        if _fits_terminal(layout):
-            break
-    return layout
-
-
-def _omit_fields(summary: Summary, labels: Sequence[str]) -> Summary:
-    return replace(
-        summary,
-        caveats=tuple(field for field in summary.caveats if field.label not in labels),
-        statistics=None if "Search" in labels else summary.statistics,
-        next_commands=tuple(command for command in summary.next_commands if command[0] not in labels),
-    )
-
-
-def _fits_terminal(summary: Summary) -> bool:
-    print_summary(create_console(stream := io.StringIO(), COLUMNS), summary)
-    return sum(-(-len(line) // COLUMNS) or 1 for line in stream.getvalue().splitlines()) <= ROWS
 
 
 def _describe_headline(result: RestartCheck) -> str:
     restart, subject = result.restart, f"restart of ZooKeeper {result.scope['release']}"
     subject += " (assumed)" if restart.is_release_assumed else ""
     if result.verdict == "incomplete":
-        return f"{subject}: {result.reason}"
+        is_repeated = result.plan is not None and result.plan.doubts == restart.limitations
+        return f"{subject}: {'no start is confirmed' if is_repeated else result.reason}"
     harmful, count = sum(order.is_harmful for order in restart.orders), len(restart.orders)
     if restart.is_one_order:
         return f"{subject}: this start order does {'harm' if harmful else 'no harm'}"
@@ -105,49 +105,52 @@ def _describe_headline(result: RestartCheck) -> str:
     return f"{subject}: {harmful} of {count} start orders do{'' if harmful > 1 else 'es'} harm"
 
 
-def _list_fields(result: RestartCheck) -> Iterator[Field]:
-    restart = result.restart
-    is_uneven = len({describe_order(order) for order in restart.orders}) > 1
-    has_empty_voter = any(disk.is_empty and not disk.stays_down for disk in restart.disks)
-    setting = "zookeeper.db.autocreate=false keeps an empty server from voting"
-    setting += ", but this start needs such a vote" if restart.needs_empty_voter else ""
+def _list_causes(restart: RestartResult) -> Iterator[Field]:
+    """Yield the damage and the transactions at risk, which precede the plan."""
+    servers_by_damage: dict[str, list[int]] = defaultdict(list)
+    for disk in restart.disks:
+        if disk.reason and disk.kind is not DiskKind.REPAIRED:
+            text = describe_disk(disk, is_comparable=False) if disk.faults else disk.reason
+            servers_by_damage[text].append(disk.server)
+    yield from (Field("Cause", f"{format_servers(sids)}: {text}") for text, sids in servers_by_damage.items())
+    if risk := describe_risk(restart):
+        yield Field("At risk", risk)
+
+
+def _list_caveats(result: RestartCheck) -> Iterator[Field]:
+    restart, plan = result.restart, result.plan
+    own = list_plan_assumptions(plan) if plan else []
+    is_undecided = result.verdict == "violated" and not (plan and plan.doubts)
     fields = {
-        "At risk": describe_risk(restart),
-        "Action": describe_action(restart),
-        "Undecided": describe_doubts(restart) if result.verdict == "violated" else "",
-        "Next": describe_remedies(restart),
-        "Warning": "do not start all at once: the fastest quorum decides" if is_uneven else "",
-        "Note": setting if restart.is_harmful and has_empty_voter else "",
+        "Undecided": describe_doubts(restart.limitations, restart.disks) if is_undecided else "",
         "Input": "; ".join(restart.notes),
-        "Assumes": "; ".join(result.assumptions),
+        "Assumes": "; ".join(own),
+        "Bounds": "; ".join(each for each in result.assumptions if each not in own),
+        "What if": "add --down N, --wipe N or --restore N=DIR" if result.verdict == "holds" else "",
     }
     yield from describe_known_bugs(result.known_bugs)
     yield from (Field(label, text) for label, text in fields.items() if text)
-    if result.verdict == "holds":
-        yield Field("What if", "add --down N, --wipe N or --restore N=DIR")
 
 
-def _print_tables(restart: RestartResult, order_row_count: int, console: Console) -> None:
+def _print_disks(result: RestartCheck, console: Console) -> None:
+    restart, is_all_seen = result.restart, not (result.plan and result.plan.doubts)
     is_comparable = all(doubt.kind is not DoubtKind.DIFFERENT_DATA for doubt in restart.limitations)
     servers_by_row: dict[Row, list[int]] = defaultdict(list)
     for disk in restart.disks:
         epoch = str(disk.current_epoch) if disk.current_epoch or disk.last_zxid else "-"
         servers_by_row[
-            epoch, str(disk.last_zxid or "-"), describe_disk(disk, is_comparable=is_comparable)
+            epoch,
+            str(disk.last_zxid or "-"),
+            describe_disk(disk, is_comparable=is_comparable, is_all_seen=is_all_seen),
         ].append(disk.server)
     disks = [(",".join(map(str, sids)), *row) for row, sids in servers_by_row.items()]
     _print_table(console, [("Server", "Epoch", "Last zxid", "Disk"), *disks])
-    if restart.orders:
-        _print_table(
-            console, [("  Start first", "Leader", "Result"), *_fold_orders(restart.orders, order_row_count)]
-        )
-    console.print()
 
 
-def _fold_orders(orders: Sequence[StartOrder], row_count: int) -> list[Row]:
+def _fold_orders(restart: RestartResult, row_count: int) -> list[Row]:
     """Return at most ``row_count`` rows. Orders with equal results share a row as needed, the best ones first."""
     groups: dict[str, list[StartOrder]] = defaultdict(list)
-    for order in orders:
+    for order in restart.orders:
         groups[describe_order(order)].append(order)
     rows: list[Row] = []
     spare = row_count - len(groups)
@@ -155,7 +158,7 @@ def _fold_orders(orders: Sequence[StartOrder], row_count: int) -> list[Row]:
         is_expanded = len(group) - 1 <= spare
         spare -= (len(group) - 1) * is_expanded
         shown = group if is_expanded else group[:1]
-        rows[:0] = (_format_order(order, len(group) - len(shown)) for order in shown)
+        rows[:0] = (_format_order(order, len(group) - len(shown), restart) for order in shown)
     if len(rows) <= row_count:
         return rows
     hidden = [order for group in list(groups.values())[row_count - 1 :] for order in group]
@@ -166,13 +169,13 @@ def _fold_orders(orders: Sequence[StartOrder], row_count: int) -> list[Row]:
     ]
 
 
-def _format_order(order: StartOrder, others: int) -> Row:
-    mark = "✗" if order.is_harmful else "!" if order.dropped else "✓"
+def _format_order(order: StartOrder, others: int, restart: RestartResult) -> Row:
+    mark = "✗" if order.is_harmful else "?" if restart.limitations else "!" if order.dropped else "✓"
     more = f" (+{others} more)" if others else ""
     return (
         f"{mark} {join_with_and(order.first)}{more}",
         ",".join(map(str, order.leaders)),
-        describe_order(order),
+        "undecided" if mark == "?" else describe_order(order),
     )
 
 
@@ -187,10 +190,11 @@ def _print_table(console: Console, rows: Sequence[Row]) -> None:
         print_with_prefix(console, prefix, Text(last, style=style))
 
 
-def serialize_restart(restart: RestartResult) -> dict[str, Any]:
-    """Return the value of the key ``restart`` in the JSON report of a check."""
-    best = None if restart.doubts else restart.recommended
-    return serialize(restart, json_keys.RESTART) | {
-        "recommended": best and best.first,
-        "action": describe_action(restart) or None,
+def serialize_restart(result: RestartCheck) -> dict[str, Any]:
+    """Return the keys ``restart`` and ``plan`` of the JSON report of a check."""
+    best, plan = result.restart.recommended, result.plan
+    restart = serialize(result.restart, json_keys.RESTART)
+    return {
+        "restart": restart | {"recommended": best and best.first, "action": plan and describe_plan(plan)},
+        "plan": serialize_plan(plan),
     }

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.reports.json_keys import REPORTED_ERROR, JsonKey, serialize
 from zabcheck.reports.text.advice import describe_condition, describe_premise, format_advice
 from zabcheck.reports.text.causes import describe_cause
+from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions, list_remedy_fields
 from zabcheck.reports.text.recovery import describe_restart_harm
 
 if TYPE_CHECKING:
@@ -53,6 +55,7 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
     incident = outcome.incident
     return {
         "action": outcome.advice and _build_action_document(outcome.advice),
+        "plan": serialize_plan(outcome.advice and outcome.advice.plan),
         "restart_warning": outcome.restart and describe_restart_harm(outcome.restart),
         "disruptions": [
             serialize(disruption, DISRUPTION_KEYS)
@@ -74,11 +77,15 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
 
 
 def _build_action_document(advice: Advice) -> dict[str, Any]:
+    text, premise = format_advice(advice), describe_premise(advice)
+    if plan := advice.plan:
+        text = "; ".join([describe_plan(plan), *(also for _, also in list_remedy_fields(advice))])
+        premise = "; ".join(list_plan_assumptions(plan)) or None
     return {
         "kind": advice.kind.name.lower(),
-        "text": format_advice(advice),
+        "text": text,
         "requires": describe_condition(advice),
-        "assumes": describe_premise(advice),
+        "assumes": premise,
     } | serialize(advice, ACTION_KEYS)
 
 

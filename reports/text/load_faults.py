@@ -16,8 +16,10 @@ if TYPE_CHECKING:
 MAX_PATHS = 3
 
 
-def _list_paths(paths: Sequence[str]) -> str:
-    more = [f"{len(paths) - MAX_PATHS:,} more"] * (len(paths) > MAX_PATHS)
+def format_paths(paths: Sequence[str], count: int = 0) -> str:
+    """Return the first of the paths, of which there are ``count`` if that is more."""
+    count = max(count, len(paths))
+    more = [f"{count - MAX_PATHS:,} more"] * (count > MAX_PATHS)
     # Reports set text between backticks as code.
     return join_with_and([*(sanitize_line(path).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more])
 
@@ -31,7 +33,7 @@ def describe_faults(faults: LoadFaults) -> str:
         "give {} a wrong ACL": faults.wrong_acl,
         "lower the cversion of {}": () if faults.unlisted else faults.low_cversion,
     }
-    return ", and ".join(text.format(_list_paths(paths)) for text, paths in templates.items() if paths)
+    return ", and ".join(text.format(format_paths(paths)) for text, paths in templates.items() if paths)
 
 
 def describe_releases(releases: Sequence[str]) -> str:
@@ -69,5 +71,5 @@ def describe_damage(server: str, damage: LoadFaults) -> str:
         "has a wrong ACL for {}": damage.wrong_acl,
         "has too low a cversion for {}": () if damage.unlisted else damage.low_cversion,
     }
-    harm = ", and ".join(text.format(_list_paths(paths)) for text, paths in templates.items() if paths)
+    harm = ", and ".join(text.format(format_paths(paths)) for text, paths in templates.items() if paths)
     return f"{server} {harm}, since a replay of the log on a fuzzy snapshot ({', '.join(damage.known_bugs)})"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
@@ -51,8 +53,16 @@ def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
         for problem in outcome.problems
         if problem.kind in RECOVERY_PROBLEM_KINDS and problem.status in (outcome.status, Status.OUTAGE)
     }
-    for recovery in outcome.recoveries:
+    # Servers with the same fault share a line.
+    groups: dict[object, list[Recovery]] = defaultdict(list)
+    for each in outcome.recoveries:
+        is_shared = (
+            each.server in causes and each.file and each.is_certain and not (each.faults or each.damage)
+        )
+        groups[replace(each, server=0, snapshot=None, advice=None) if is_shared else each.server].append(each)
+    for recovery, *twins in groups.values():
         server, label = _name_server(outcome, recovery), "Cause" if recovery.server in causes else "Warning"
+        server = format_servers([each.server for each in (recovery, *twins)]) if twins else server
         if recovery.damage:
             yield "Cause", describe_damage(server, recovery.damage)
         if recovery.is_only_at_risk:
@@ -89,16 +99,11 @@ def list_restart_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     restart, advice = outcome.restart, outcome.advice
     if restart and (warning := describe_restart_harm(restart)):
         yield "Warning", warning
-    setting = "zookeeper.db.autocreate=false (since 3.6) prevents that"
-    if restart and restart.orders:
-        if empty := [disk.server for disk in restart.disks if disk.is_empty]:
-            if restart.needs_empty_voter:
-                setting += ", but this start needs such a vote"
-            yield "Note", f"{format_servers(empty)} would vote without any data; {setting}"
-    elif advice and advice.kind is AdviceKind.BACK_UP_BEFORE_START and not advice.peers:
+    if advice and advice.kind is AdviceKind.BACK_UP_BEFORE_START and not (advice.peers or advice.plan):
         replaced = outcome.incident.replaced if outcome.incident else ()
         # The setting does not affect a server that falls back to an older snapshot.
         if not replaced or any(disk.damaged_snapshot is None for disk in replaced):
+            setting = "zookeeper.db.autocreate=false (since 3.6) prevents that"
             yield "Note", f"a server with an empty data directory votes; {setting}"
 
 

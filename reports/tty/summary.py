@@ -55,6 +55,7 @@ class Summary:
     statistics: Field | None = None
     next_commands: tuple[tuple[str, str], ...] = ()  # label and command line
     warnings: tuple[str, ...] = ()  # go to standard error if only the verdict line or a report is printed
+    label_width: int = 0  # at least; aligns the labelled lines with those of the body
 
     @property
     def verdict_line(self) -> str:
@@ -72,7 +73,7 @@ def describe_incomplete(subject: str, not_found: str, reason: StopReason | str) 
 def print_summary(console: Console, summary: Summary) -> None:
     """Print ``summary`` with the text of all its labelled lines in one column."""
     closing = (*summary.caveats, *filter(None, [summary.statistics]))
-    width = _measure_labels((*summary.details, *closing, *summary.next_commands))
+    width = max(summary.label_width, _measure_labels((*summary.details, *closing, *summary.next_commands)))
     print_verdict(console, summary)
     print_fields(console, summary.details, width)
     if summary.print_body:

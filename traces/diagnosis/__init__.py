@@ -4,8 +4,8 @@
 tracks into one order. `lifecycle` follows the *subject* of a finding (a transaction or a lock) along that timeline,
 and `root_cause` selects the first faulty step. `copies` finds the files that still have a lost transaction, and
 `changed_paths` the znodes that it changed. `unchecked` says why a guarantee is undecided.
-`repair` and `resync` decide whether a server can be repaired or reset safely, and `start_order` in which order
-stopped servers should start. `explain` runs these steps, and then `advice`, which alone chooses the operator's action.
+`repair` and `resync` decide whether a server can be repaired or reset safely, and `recovery_plan` how to start a
+stopped ensemble. `explain` runs these steps, and then `advice`, which alone chooses the operator's action.
 
 `happens_before` orders single events for display, so it corrects smaller clock offsets than `history.clocks` does for
 the rules, and also those of captures and clients.

@@ -1,8 +1,9 @@
 """Chooses the operator's action. The other explanations supply facts, and `reports` only words the result.
 
-If data is at risk, the action is a backup: after a loss, a split brain or a divergence, even a restart can truncate
-the only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause. A step that starts
-a server of a stopped ensemble has the order that the search found. A pending reconfiguration excludes some steps.
+For a stopped ensemble whose disks were supplied, the action is the recovery plan. Otherwise, if data is at risk, it is a
+backup: after a loss, a split brain or a divergence, even a restart can truncate the only copy. Otherwise it is the
+smallest safe repair, or the remedy for the most important cause. A pending reconfiguration excludes some steps, and no
+step starts a server outside the configuration in force.
 """
 
 from __future__ import annotations
@@ -10,20 +11,33 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.diagnosis.start_order import is_order_free
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
+from zabcheck.traces.results.restart import DoubtKind
 from zabcheck.traces.results.status import POSSIBLE_LOSSES, RECOVERY_PROBLEM_KINDS, ProblemKind, Status
 
 if TYPE_CHECKING:
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
-    from zabcheck.traces.diagnosis.repair import Repair
     from zabcheck.traces.diagnosis.resync import Reset
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
-    from zabcheck.traces.results.restart import RestartResult, StartOrder
+    from zabcheck.traces.results.plan import RecoveryPlan
+
+# The steps that start a server on its existing configuration.
+STARTS = (AdviceKind.START_PEER, AdviceKind.MOVE_FILES_ASIDE, AdviceKind.RESYNC_FROM_LEADER)
+# A plan includes these.
+PLANNED = (
+    *STARTS,
+    AdviceKind.BACK_UP_BEFORE_REPAIR,
+    AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH,
+    AdviceKind.KEEP_STOPPED,
+)
+# These correct the id or the list with which a server is outside the configuration.
+CORRECTIONS = (AdviceKind.ADD_TO_PEER_LIST, AdviceKind.FIX_CONFIGURATION)
+# With one of these, even disks that look intact may not be what the servers read.
+FILE_DOUBTS = (DoubtKind.UNREADABLE, DoubtKind.UNREAD_FOLDER, DoubtKind.MISPLACED_FILES)
 
 
 @dataclass
@@ -32,10 +46,12 @@ class RecoveryFacts:
 
     has_lost_disk: bool = False  # and its server has not caught up since
     is_serving: bool = False
-    repair: Repair | None = None
+    removed: frozenset[int] = frozenset()  # from the configuration
+    repair: Advice | None = None
     reset: Reset | None = None
-    order: StartOrder | None = None
-    pending: PendingReconfig | None = None  # it excludes `order`
+    needs_plan: bool = False
+    plan: RecoveryPlan | None = None
+    pending: PendingReconfig | None = None  # it excludes `plan`
 
     def allows(self, advice: Advice | None) -> bool:
         return advice is not None and (self.pending is None or self.pending.allows(advice))
@@ -47,22 +63,27 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         remedy = facts.pending.revise(remedy)
     is_damage = remedy is None or remedy.kind is AdviceKind.BACK_UP_BEFORE_REPAIR
     # A server with a damaged file cannot simply be started.
-    needs_repair = (remedy and remedy.kind is AdviceKind.START_PEER) or _starts_damaged(facts.order, outcome)
+    needs_repair = remedy and remedy.kind is AdviceKind.START_PEER
     faulty = {each.server for each in outcome.recoveries if each.faults and not each.is_only_at_risk}
     if remedy and remedy.kind is AdviceKind.START_PEER and faulty.intersection(remedy.peers):
         remedy = None
+    is_diverged = outcome.status is Status.DIVERGED
+    preservation = _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
     steps = (
-        _rescue_lost_data(outcome),
-        _preserve_both_histories(outcome),
-        _repair_files(facts) if is_damage or needs_repair else None,
-        _reset_server(facts) if is_damage or outcome.status is Status.DIVERGED else None,
-        Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if outcome.status is Status.DIVERGED else None,
+        preservation,
+        facts.repair if is_damage or needs_repair else None,
+        _reset_server(facts) if is_damage or is_diverged else None,
+        Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if is_diverged else None,
         remedy,
         _preserve_damaged_files(outcome),
+        _find_lost_logs(outcome),
     )
     advice = next(filter(facts.allows, steps), None)
-    if outcome.restart and facts.order:
-        return _add_start_order(advice, outcome, outcome.restart, facts.order)
+    advice = advice and _exclude_outsiders(advice, outcome, facts)
+    if (plan := facts.plan) and (plan.changes_files or not (preservation or is_diverged)):
+        has_file_doubt = any(doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
+        if plan.is_urgent or (advice.kind in PLANNED if advice else has_file_doubt):
+            return _follow_plan(plan, remedy)
     return _add_backup(advice, outcome, facts)
 
 
@@ -72,6 +93,7 @@ def add_advice(
     """Return the outcome with its action, which the incident and the repaired directory repeat."""
     known = facts or RecoveryFacts()
     incident = outcome.incident and replace(outcome.incident, conflict_kind=conflict_kind)
+    outcome = replace(outcome, incident=incident)
     advice = choose_action(outcome, known, recommend_next_step(incident) if incident else None)
 
     def advise(item: Disruption) -> Disruption:
@@ -79,6 +101,8 @@ def add_advice(
             return (
                 item if known.allows(item.advice) else replace(item, advice=Advice(AdviceKind.AVOID_RESTARTS))
             )
+        if advice and advice.plan:
+            return replace(item, advice=advice)
         # The repair of another server does not end this disruption.
         own = (
             replace(known, repair=None, reset=None)
@@ -89,9 +113,9 @@ def add_advice(
 
     if incident:
         incident = replace(incident, advice=advice, disruptions=tuple(map(advise, incident.disruptions)))
-    repaired = known.repair if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE else None
+    is_repair = advice is not None and advice.kind is AdviceKind.MOVE_FILES_ASIDE
     recoveries = (
-        replace(each, advice=advice) if repaired and each is repaired.recovery else each
+        replace(each, advice=advice) if advice and is_repair and each.server == (advice.server or 0) else each
         for each in outcome.recoveries
     )
     return replace(outcome, advice=advice, incident=incident, recoveries=tuple(recoveries))
@@ -145,17 +169,6 @@ def _preserve_both_histories(outcome: Outcome) -> Advice | None:
     return Advice(AdviceKind.COPY_DATA_DIRECTORIES, files=tuple(dict.fromkeys(copy.file for copy in copies)))
 
 
-def _repair_files(facts: RecoveryFacts) -> Advice | None:
-    if facts.repair is None:
-        return None
-    recovery, server, peers, others = facts.repair
-    further = tuple((each.server, each.repair) for each in others)
-    advice = Advice(
-        AdviceKind.MOVE_FILES_ASIDE, server, peers, files=recovery.repair, further_repairs=further
-    )
-    return replace(advice, is_preventive=any(each.faults for each in (recovery, *others)))
-
-
 def _reset_server(facts: RecoveryFacts) -> Advice | None:
     return facts.reset and Advice(AdviceKind.RESYNC_FROM_LEADER, facts.reset.server, facts.reset.healthy)
 
@@ -165,50 +178,58 @@ def _preserve_damaged_files(outcome: Outcome) -> Advice | None:
     return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR) if is_damaged else None
 
 
-def _starts_damaged(order: StartOrder | None, outcome: Outcome) -> bool:
-    """Return whether the first quorum of an order includes a server that needs a repair."""
-    return order is not None and any(
-        each.repair and each.server in order.first for each in outcome.recoveries
-    )
+def _find_lost_logs(outcome: Outcome) -> Advice | None:
+    problems = (each for each in outcome.problems if each.kind is ProblemKind.EPOCH_WITHOUT_LOGS)
+    return next((Advice(AdviceKind.FIND_TRANSACTION_LOGS, peers=each.servers) for each in problems), None)
 
 
-def _add_start_order(
-    advice: Advice | None, outcome: Outcome, restart: RestartResult, order: StartOrder
-) -> Advice | None:
-    """Return the advice with the searched order, if it starts a server or some order does harm."""
-    if not (restart.is_harmful or (advice and advice.changes_server)):
+def _exclude_outsiders(advice: Advice, outcome: Outcome, facts: RecoveryFacts) -> Advice:
+    """Return the advice without the servers that are not, or may not be, in the configuration in force."""
+    if not advice.changes_server or advice.kind in CORRECTIONS:
         return advice
-    advice = advice or Advice(AdviceKind.BACK_UP_BEFORE_START)
-    if order.is_harmful or (
-        _starts_damaged(order, outcome) and advice.kind is not AdviceKind.MOVE_FILES_ASIDE
-    ):
-        # No order is safe, or the order needs a repair that is not.
-        return Advice(AdviceKind.BACK_UP_BEFORE_START) if advice.changes_server else advice
-    later = tuple(disk.server for disk in restart.disks if disk.server not in order.first)
-    is_free = is_order_free(restart) and not any(each.reason for each in outcome.recoveries)
-    return replace(
-        advice,
-        peers=tuple(sorted(advice.peers, key=later.__contains__)),
-        start_order=(order.first + later,) if is_free or not later else (order.first, later),
-        is_confirmed=not (order.dropped or restart.limitations),
-        needs_backup=restart.is_harmful
-        or any(each.dropped for each in restart.orders)
-        or _is_at_risk(outcome),
+    is_start = advice.kind is AdviceKind.START_PEER
+    started = advice.peers if is_start else tuple(sid for sid in (advice.server,) if sid is not None)
+    members = tuple(sid for sid in started if sid not in facts.removed)
+    are_lists_in_conflict = (
+        outcome.incident and outcome.incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS
     )
+    if (are_lists_in_conflict and advice.kind in STARTS) or (started and not members):
+        return Advice(AdviceKind.KEEP_STOPPED, peers=started)
+    return advice if members == started else replace(advice, peers=members, addresses=())
+
+
+def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
+    """Return the plan as an action. One that changes no file only starts servers, in any order."""
+    advice = Advice(
+        AdviceKind.BACK_UP_BEFORE_START if plan.doubts else AdviceKind.CHOOSE_DATA,
+        plan=plan,
+        remedy=remedy if remedy and remedy.kind not in PLANNED else None,
+    )
+    if (procedure := plan.procedure) is None:
+        return advice
+    advice = replace(
+        advice, needs_backup=True, is_confirmed=not (procedure.loss.ranges or procedure.loss.torn)
+    )
+    if procedure.changes_files:
+        return replace(advice, kind=AdviceKind.FOLLOW_PLAN)
+    servers = procedure.steps[-1].servers
+    stopped = tuple(sid for sid in remedy.peers if sid in servers) if remedy and not advice.remedy else ()
+    return replace(advice, kind=AdviceKind.START_PEER, peers=stopped or servers, start_order=(servers,))
 
 
 def _add_backup(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
     """Return the advice with a backup first, if it starts a server while a disk may have the only copy of a commit."""
-    is_harmful = outcome.restart is not None and outcome.restart.is_harmful  # in an unfinished search
-    if advice is None:
-        return Advice(AdviceKind.BACK_UP_BEFORE_START) if is_harmful else None
-    if advice.changes_server and (is_harmful or (facts.has_lost_disk and not facts.is_serving)):
-        # The premise is false, and no order is known that keeps a server without its data from deciding the election.
+    if advice is None or not advice.changes_server:
+        return advice
+    procedure = facts.plan and facts.plan.procedure
+    lacks_plan = facts.needs_plan and not procedure
+    is_unchecked = facts.needs_plan and facts.plan is None and advice.kind in STARTS  # because of a limit
+    if is_unchecked or (facts.has_lost_disk and not (facts.is_serving or procedure)):
+        # No order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
-    # A search was needed, but has given no order.
-    lacks_order = outcome.restart is not None or (facts.pending is not None and not facts.is_serving)
-    is_at_risk = lacks_order or _is_at_risk(outcome)
-    return replace(advice, needs_backup=advice.changes_server and is_at_risk)
+    may_drop = lacks_plan or bool(procedure and procedure.loss.ranges)
+    is_pending = facts.pending is not None and not facts.is_serving
+    return replace(advice, needs_backup=may_drop or is_pending or _is_at_risk(outcome))
 
 
 def _is_at_risk(outcome: Outcome) -> bool:

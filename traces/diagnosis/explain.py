@@ -9,11 +9,11 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limit
 from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice
 from zabcheck.traces.diagnosis.copies import add_lost_transactions
 from zabcheck.traces.diagnosis.pending_reconfig import find_pending_reconfig
-from zabcheck.traces.diagnosis.repair import find_safe_repair, list_repairable
+from zabcheck.traces.diagnosis.recovery_plan import build_plan, find_unfit_servers, needs_plan
+from zabcheck.traces.diagnosis.repair import find_safe_repair
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
-from zabcheck.traces.diagnosis.start_order import needs_search, search_restart, select_order
 from zabcheck.traces.diagnosis.unchecked import add_unchecked_guarantees
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.results.incident import EvidenceSource
@@ -66,9 +66,20 @@ def explain(
         )
         has_empty_voter = _has_empty_voter(recording, validator)
         facts.has_lost_disk = has_empty_voter or _has_older_disk(outcome, validator)
-        # After a power loss, the logs end with a leader too. An empty directory contradicts them, but not a probe.
+        # After a power loss, the logs end with a leader too. Unfit directories contradict them, but not a probe.
         is_from_logs = outcome.incident is not None and outcome.incident.as_of_source is EvidenceSource.LOGS
-        facts.is_serving = outcome.is_serving and not (has_empty_voter and is_from_logs)
+        unfit = find_unfit_servers(outcome, recording, validator.final_disks)
+        lacks_quorum = bool(unfit) and not validator.members.is_quorum(
+            frozenset(validator.members.voters) - unfit
+        )
+        facts.is_serving = outcome.is_serving and not (is_from_logs and (has_empty_voter or lacks_quorum))
+        if configs := validator.members.config_history:
+            facts.removed = (
+                frozenset(validator.members.sids)
+                - configs.latest_committed.sids
+                - configs.configurations[-1].sids
+            )
+        facts.removed |= frozenset(recording.removed_servers)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,
@@ -89,12 +100,11 @@ def explain(
         facts.reset = find_safe_reset(outcome, recording)
         # The search models one configuration, and stops every server.
         may_search = not (is_live or facts.is_serving or facts.pending)
-        if may_search and needs_search(outcome, recording, validator.final_disks):
-            repaired = [each.server for each in list_repairable(outcome)]
-            down = [facts.reset.server] if facts.reset and not repaired else []
-            outcome = replace(outcome, restart=search_restart(outcome, recording, repaired, down))
-        order = select_order(outcome)
-        facts.order, facts.repair = order, find_safe_repair(outcome, recording.members, order)
+        if may_search and needs_plan(outcome, recording, validator.final_disks):
+            facts.needs_plan = True
+            facts.plan = build_plan(outcome, recording)
+            outcome = replace(outcome, restart=facts.plan.restart)
+        facts.repair = find_safe_repair(outcome, recording.members)
         return outcome
 
     def on_stop(reason: StopReason) -> Outcome:

@@ -41,8 +41,7 @@ class PendingReconfig:
             return True
         if advice.kind is AdviceKind.START_PEER:
             return self.no_start.isdisjoint(advice.peers)
-        targets = (advice.server, *(sid for sid, _ in advice.further_repairs))
-        return advice.kind not in ENSEMBLE_RESTARTS and {None, *self.no_restart}.isdisjoint(targets)
+        return advice.kind not in ENSEMBLE_RESTARTS and advice.server not in {None, *self.no_restart}
 
     def revise(self, remedy: Advice) -> Advice:
         """Return an allowed step for the cause of a disruption. The cause of a stall needs no further diagnosis."""

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import LearnerLost
 from zabcheck.traces.history.probes import list_unanswered
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.incidents.availability import MAX_JOIN_ATTEMPTS
+from zabcheck.traces.incidents.missing_logs import find_epoch_without_logs
 from zabcheck.traces.incidents.only_copy import (
     find_detached_quorum,
     find_empty_quorum,
@@ -44,6 +46,7 @@ def list_incident_problems(
     ):
         # A wiped quorum can reuse the epoch. Without logs, that looks like directories copied before any write.
         yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sorted(empty)))
+    yield from islice(find_epoch_without_logs(disks, histories, members), 1)
     if incident is None:
         return
     if incident.stall and not incident.is_outage:

@@ -4,21 +4,17 @@ from __future__ import annotations
 
 import atexit
 import gzip
-import os
 import shutil
 import sys
 import zlib
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.disk.epoch_files import MYID
-from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import Source, escape_unprintable, source_from_file, walk_sources
-from zabcheck.traces.ingest.unread_histories import is_named_like_history
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -41,23 +37,9 @@ def expand_inputs(names: Iterable[str], read_errors: list[str]) -> Iterator[Sour
                 yield from _spool_stream(pipe, escape_unprintable(name), read_errors)
             continue
         yield from walk_sources(path, read_errors)
-        yield from _find_dangling_logs(path)
         if (folder := path if path.is_dir() else path.parent) not in folders:
             folders.add(folder)
             yield from _find_parent_myid(folder)
-
-
-def _find_dangling_logs(folder: Path) -> Iterator[Source]:
-    """Yield a source that fails to open for each broken link that is named like a log or a history."""
-
-    def fail(name: str) -> BinaryIO:
-        raise UnreadableError(name, None, "the target of the symbolic link is missing")
-
-    for path in sorted(folder.rglob("*")):
-        is_evidence = path.suffix in (".log", ".out") or is_named_like_history(path.name)
-        if is_evidence and os.path.islink(path) and not os.path.exists(path):  # noqa: PTH110, PTH114 - pathlib may raise
-            name = escape_unprintable(str(path))
-            yield Source(name, 0, partial(fail, name))
 
 
 def _find_parent_myid(folder: Path) -> Iterator[Source]:

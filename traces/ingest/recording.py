@@ -44,11 +44,13 @@ from zabcheck.traces.ingest.config_files import (
     select_latest_ensembles,
 )
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
-from zabcheck.traces.ingest.discovery import DiscoveredFiles, discover_files, read_prefix
+from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
+from zabcheck.traces.ingest.disk_images import group_disk_images
 from zabcheck.traces.ingest.inputs import expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME, infer_members
+from zabcheck.traces.ingest.owners import get_basename
 from zabcheck.traces.ingest.server_lists import find_list_in_force
 from zabcheck.traces.membership.config_events import (
     build_config_history,
@@ -134,6 +136,18 @@ class OpenRecording:
     def view_count(self) -> int:
         """The number of views, which is the largest number of logs that any server has."""
         return max(self.log_counts.values(), default=1)
+
+    @property
+    def is_standalone(self) -> bool:
+        """Whether the recording is of one server whose zoo.cfg lists none."""
+        has_config = any(get_basename(name) != SAMPLE_CONFIG for name in self.files.standalone_configs)
+        return has_config and self.ensemble is None and len(self.members.sids) == 1
+
+    def list_members(self) -> list[int]:
+        """Return the servers of the configuration in force. `members` counts removed servers as observers."""
+        if self.ensemble is None:
+            return sorted(self.members.sids)
+        return sorted({*self.members.voters, *(each.sid for each in self.ensemble.observers)})
 
     def is_track_in_view(self, view: int, track: str) -> bool:
         """Return whether a view includes the track. View n has a server's n-th log, or its last if it has fewer."""
@@ -246,7 +260,7 @@ class OpenRecording:
     def list_final_disks(self) -> dict[int, list[Source]]:
         """Return the files of each server's final disk, without those of earlier copies."""
         return {
-            sid: next(_group_disk_images(self.files, sid, folders))[1]
+            sid: next(group_disk_images(self.files, sid, folders))[1]
             for sid, folders in sorted(self.files.disks.items())
         }
 
@@ -254,12 +268,18 @@ class OpenRecording:
         """Return a path that was read directly from the files, as results show it."""
         return path
 
+    def redact_file_path(self, path: str) -> str:
+        return path
+
+    def redact_message(self, text: str) -> str:
+        return text
+
     def read_disks(self, *, has_runs: bool = False) -> list[Iterator[Base]]:
         """Return one event stream for each server's disk and for each copy of a disk; see `read_data_dir`."""
         detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
         streams: list[Iterator[Base]] = []
         for sid, folders in sorted(self.files.disks.items()):
-            for number, (name, sources) in enumerate(_group_disk_images(self.files, sid, folders)):
+            for number, (name, sources) in enumerate(group_disk_images(self.files, sid, folders)):
                 track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)
                 streams.append(
                     data_dir.read_data_dir(
@@ -448,34 +468,6 @@ def _detect_release(files: DiscoveredFiles) -> str | None:
             if match := RELEASE_PATTERN.search(read_prefix(source, RELEASE_SEARCH_BYTES)):
                 versions.add(match[1].decode())
     return max(versions, key=version_key, default=None)
-
-
-def _group_disk_images(
-    files: DiscoveredFiles, sid: int, folders: dict[str, list[Source]]
-) -> Iterator[tuple[str, list[Source]]]:
-    """Yield (name, files) for a server's final disk, whose name is empty, and then for each earlier copy.
-
-    The final disk is in the server's own folder, possibly split into data and log directories. Copies are
-    elsewhere.
-    """
-    home = files.server_folders.get(sid)
-    final = {f: s for f, s in folders.items() if home is not None and f"{f}/".startswith(f"{home}/")}
-    if not final and len(folders) == 1:
-        final = dict(folders)
-    if not final:
-        depth = min(f.count("/") for f in folders)
-        final = {f: s for f, s in folders.items() if f.count("/") == depth}
-    names = sorted(final)
-    with_logs = [f for f in names if any("/log." in s.name for s in final[f])]
-    if len(with_logs) > 1:
-        raise UsageError(
-            f"server {sid} has transaction logs in several directories ({', '.join(with_logs)})",
-            hint="pass the directory of one recording",
-        )
-    yield "", list(chain.from_iterable(final.values()))
-    for folder, sources in sorted(folders.items()):
-        if folder not in final:
-            yield folder, sources
 
 
 def merge_by_wall_clock(tracks: list[Iterator[Base]]) -> Iterator[Base]:

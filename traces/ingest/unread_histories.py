@@ -30,7 +30,7 @@ JSON_REPORT_PATTERN = re.compile(r'"(?:headline|verdict|zabcheck_version)":')
 INVOCATION_PATTERN = re.compile(r'\d[ \t]++:invoke[ \t]++:\w|:type[\s,]++:invoke\b|type"\s*+:\s*+":?invoke"')
 
 
-def is_named_like_history(basename: str) -> bool:
+def _is_named_like_history(basename: str) -> bool:
     """Return whether the name alone marks a file as a history."""
     is_other = OTHER_FILE_PATTERN.search(basename) or AMBIGUOUS_NAME_PATTERN.search(basename)
     return bool(STORE_NAME_PATTERN.fullmatch(basename) or (NAME_PATTERN.search(basename) and not is_other))
@@ -41,7 +41,7 @@ def is_unread_history(source: Source) -> bool:
     if OTHER_FILE_PATTERN.search(source.basename):
         return False
     preview = read_preview(source, SEARCHED_COMPRESSED_BYTES)
-    if is_named_like_history(source.basename):
+    if _is_named_like_history(source.basename):
         return bool(preview.compression) or not JSON_REPORT_PATTERN.search(decode_text(preview.content))
     if not (preview.is_complete or preview.compression or source.size is None):
         preview = read_preview(source, SEARCHED_BYTES)

@@ -37,12 +37,15 @@ def may_be_committed(
     is_followed = any(get_epoch(disk.last_zxid) > get_epoch(span.first) for disk in holders)
     if quorums.contains_quorum(sids) or not sids <= voters or is_followed:
         return True
-    # An intact disk shows that its server did not acknowledge the range, unless it may be a backup of an older epoch.
+    # An intact disk shows that its server did not acknowledge the range, unless it may be a backup of an older epoch,
+    # or its last record is torn.
     epoch = max(disk.current_epoch for disk in holders)
     witnesses = [
         disk
         for disk in (found[sid] for sid in (voters & found.keys()) - sids)
-        if disk.kind is DiskKind.INTACT and disk.current_epoch >= epoch
+        if disk.kind is DiskKind.INTACT
+        and disk.current_epoch >= epoch
+        and not (disk.is_torn and span.first == disk.last_zxid + 1)
     ]
     later = frozenset(disk.server for disk in witnesses if disk.current_epoch > epoch)
     if quorums.contains_quorum(later) or any(get_epoch(disk.last_zxid) > epoch for disk in witnesses):

@@ -5,10 +5,13 @@ from __future__ import annotations
 import sys
 from array import array
 from dataclasses import dataclass, field, replace
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
+from zabcheck.formats.disk.transaction_log import read_without_torn_record
+from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.event import Configured, Record
@@ -19,7 +22,7 @@ from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots
 from zabcheck.traces.readers.disks.log_index import index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.readers.supervision import report_progress
-from zabcheck.traces.results.recovery import Recovery
+from zabcheck.traces.results.recovery import Recovery, StartFailure
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 from zabcheck.traces.rules.base import ValidationContext
 from zabcheck.traces.rules.disks.directory_loads import open_directory
@@ -28,7 +31,7 @@ from zabcheck.traces.rules.disks.replay_plan import find_links
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.history.disk import DiskState
@@ -50,7 +53,7 @@ class WhatIf:
     restore: Mapping[int, Sequence[Source]] = field(default_factory=dict)
     """The files of a backup, which replace the server's directory."""
     repair: tuple[int, ...] = ()
-    """The servers whose files of `Recovery.repair` are moved aside."""
+    """The servers that start with `Disk.repaired`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,8 +65,10 @@ class Disk:
     files: Sequence[Source] = ()
     accepted_epoch: int = 0
     current_epoch: int = 0
-    snapshot_zxid: int = 0  # in the name of the snapshot that is loaded
+    snapshot_name: str = ""  # of the newest valid one
+    snapshot_zxid: int = 0  # in that name
     covered_zxid: int = 0  # of the last transaction in that snapshot, if known; otherwise `snapshot_zxid`
+    snapshot_end: int = 0  # the last transaction that the fuzzy snapshot reflects, if known
     runs: Sequence[LogRun] = ()
     links: Sequence[Link] = ()
     # For each run of consecutive records: its first zxid, and the `Record.body` of each in `FINGERPRINT_SIZE` bytes.
@@ -71,6 +76,9 @@ class Disk:
     reconfigurations: Sequence[Configured] = ()  # in the logs
     reason: str = ""
     repair: tuple[str, ...] = ()
+    cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
+    repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
+    is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     histories: Mapping[int, ServerHistory] = field(default_factory=dict)  # of all servers
 
@@ -79,8 +87,26 @@ class Disk:
         return max([self.snapshot_zxid, *(run.last for run in self.runs)])
 
     @property
+    def covered_or_logged_zxid(self) -> int:
+        """The last transaction. Unlike `last_zxid`, it is not the start of an epoch if the snapshot shows more."""
+        return max([self.covered_zxid, *(run.last for run in self.runs)])
+
+    @property
     def is_as_found(self) -> bool:
-        return self.kind not in (DiskKind.WIPED, DiskKind.RESTORED)
+        return self.kind not in (DiskKind.WIPED, DiskKind.RESTORED, DiskKind.COPIED)
+
+    @property
+    def is_sound(self) -> bool:
+        """Whether the server starts with a correct tree."""
+        return self.kind not in UNABLE_KINDS and not (self.recovery.reason or self.recovery.damage)
+
+    @property
+    def lacks_logs(self) -> bool:
+        """Whether the server has had data or an epoch, but has no logged transaction."""
+        return not self.runs and bool(self.last_zxid or self.current_epoch)
+
+    def copy_to(self, server: int) -> Disk:
+        return replace(self, server=server, kind=DiskKind.COPIED, reason="", repair=(), cut=None)
 
     def measure_longest_record(self) -> int:
         """Return the length in bytes of the longest record, which is the second half of its fingerprint."""
@@ -94,19 +120,15 @@ class Disk:
 
 
 def read_disks(recording: OpenRecording) -> dict[int, Disk]:
-    """Return the disk of each member of the ensemble, as found. A ``myid`` without data marks an empty one."""
-    files, ensemble = recording.list_final_disks(), recording.ensemble
+    """Return the disk of each member and of each other server that has files. A ``myid`` alone marks an empty one."""
+    files, histories = recording.list_final_disks(), _read_histories(recording)
+    sids = sorted({*recording.list_members(), *files})
     files = {sid: [] for sid in recording.files.myids if not recording.is_archive_incomplete} | files
-    # Servers that a reconfiguration has removed count as observers in `members`.
-    observers = (
-        [each.sid for each in ensemble.observers] if ensemble else recording.members.recorded_observers
-    )
-    histories = _read_histories(recording)
     disks = {
-        sid: read_disk(sid, files[sid], recording, histories)
+        sid: _add_repaired(read_disk(sid, files[sid], recording, histories), recording)
         if sid in files
         else Disk(sid, DiskKind.MISSING, histories=histories)
-        for sid in sorted({*recording.members.voters, *observers})
+        for sid in sids
     }
     newest = max((disk.last_zxid for disk in disks.values()), default=0)
     for sid, history in histories.items():
@@ -119,6 +141,29 @@ def read_disks(recording: OpenRecording) -> dict[int, Disk]:
         ):
             disks[sid] = replace(disk, kind=DiskKind.OLDER)
     return disks
+
+
+def _add_repaired(disk: Disk, recording: OpenRecording) -> Disk:
+    """Return the disk with the sound one that results from cutting off a torn record and moving files aside."""
+
+    def read(files: Iterable[Source]) -> Disk:
+        return read_disk(disk.server, list(files), recording, disk.histories, is_changed=True)
+
+    repaired, cut = disk, None
+    if disk.recovery.failure is StartFailure.LOG and not disk.repair:
+        logs = [log for _, log in sort_by_zxid(disk.files, "log")]
+        log, *later = dropwhile(lambda each: each.basename != disk.recovery.file, logs)
+        if not any(run.source in later for run in disk.runs) and (intact := read_without_torn_record(log)):
+            repaired = read(
+                source_from_bytes(log.name, intact) if each is log else each for each in disk.files
+            )
+            cut = log.basename, len(intact)
+    if moved := repaired.repair:
+        repaired = read(file for file in repaired.files if file.basename not in moved)
+    if repaired is disk or repaired.recovery.reason:
+        return disk
+    repaired = replace(repaired, kind=DiskKind.REPAIRED, reason=disk.reason, repair=moved, cut=cut)
+    return replace(disk, repaired=repaired)
 
 
 def _read_histories(recording: OpenRecording) -> dict[int, ServerHistory]:
@@ -196,14 +241,17 @@ def read_disk(
         files,
         accepted_epoch=accepted,
         current_epoch=current,
+        snapshot_name=newest.name if newest else "",
         snapshot_zxid=named,
         covered_zxid=covered,
+        snapshot_end=(snapshot and snapshot.digest_zxid) or 0,
         runs=runs,
         links=tuple(links),
         fingerprints=fingerprints,
         reconfigurations=reconfigurations,
         reason=recovery.reason,
         repair=recovery.repair,
+        is_torn=any(log.is_torn for log in directory.logs[-1:]),
         recovery=recovery,
         histories=histories,
     )
@@ -221,19 +269,12 @@ def apply_what_if(found: Mapping[int, Disk], what_if: WhatIf, recording: OpenRec
         backup = read_disk(sid, files, recording, found[sid].histories, is_changed=True)
         disks[sid] = backup if backup.kind in UNABLE_KINDS else replace(backup, kind=DiskKind.RESTORED)
     for sid in what_if.repair:
-        if (disk := found[sid]).repair:
-            repaired = read_disk(
-                sid,
-                [file for file in disk.files if file.basename not in disk.repair],
-                recording,
-                disk.histories,
-                is_changed=True,
-            )
-            disks[sid] = replace(repaired, kind=DiskKind.REPAIRED, reason=disk.reason, repair=disk.repair)
+        if (disk := found[sid]).repaired:
+            disks[sid] = disk.repaired
         elif disk.kind in (DiskKind.DAMAGED, DiskKind.FAULTY):
             raise UsageError(
                 f"--repair {sid}: no repair keeps all transactions of server {sid} ({disk.reason})",
-                hint=f"use --down {sid}, --wipe {sid} or --restore {sid}=DIR",
+                hint="omit the option; the plan then replaces this disk if another has its data",
             )
     return disks
 

@@ -11,14 +11,12 @@ from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 from zabcheck.traces.rules.disks.replicas import compare_replicas
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.formats.streams.source import Source
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
-
-# Such a directory may lack transactions that the server's real disk has.
-PARTLY_SEEN = (DiskKind.MISSING, DiskKind.DAMAGED, DiskKind.INCOMPLETE, DiskKind.NO_LOG)
 
 
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
@@ -40,13 +38,34 @@ def _find_difference(earlier: tuple[int, bytearray], later: tuple[int, bytearray
     return first + offset // FINGERPRINT_SIZE
 
 
-def compare_trees(disks: Sequence[Disk]) -> ReplicaComparison:
-    """Compare the trees of disks whose logs agree. Those without a transaction in their snapshot need one replay."""
-    with_snapshot = [disk for disk in disks if disk.covered_zxid]
-    from_log = sorted((disk for disk in disks if not disk.covered_zxid), key=lambda disk: disk.last_zxid)
-    if not with_snapshot:
-        return ReplicaComparison()
-    return compare_replicas({disk.server: disk.files for disk in (*with_snapshot, *from_log[-1:])})
+class TreeComparer:
+    """Compares the trees of disks, and reuses each comparison for the same files or, if they agree, for some of them."""
+
+    def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
+        """``known`` is the comparison of all disks as they were found, if it has been made."""
+        self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
+
+    @staticmethod
+    def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
+        return frozenset(file.name for disk in disks for file in disk.files)
+
+    def compare(self, disks: Iterable[Disk]) -> ReplicaComparison:
+        """Compare disks whose logs agree. Those without a transaction in their snapshot need one replay."""
+        distinct = {self._list_names([disk]): disk for disk in disks}.values()
+        names = self._list_names(distinct)
+        for compared, result in self._results.items():
+            if names == compared or (names < compared and not result.is_diverged):
+                return result
+        with_snapshot = [disk for disk in distinct if disk.covered_zxid]
+        from_log = sorted(
+            (disk for disk in distinct if not disk.covered_zxid), key=lambda disk: disk.last_zxid
+        )
+        files: dict[int, Sequence[Source]] = {}
+        for disk in (*with_snapshot, *from_log[-1:]) if with_snapshot else ():
+            # A server may appear twice: with its disk, and with a backup.
+            files[~disk.server if disk.server in files else disk.server] = disk.files
+        result = self._results[names] = compare_replicas(files) if files else ReplicaComparison()
+        return result
 
 
 def check_trees(trees: ReplicaComparison) -> Iterator[Doubt]:
@@ -62,11 +81,11 @@ def list_limitations(
     recording: OpenRecording,
     found: Mapping[int, Disk],
     disks: Mapping[int, Disk],
-    down: Sequence[int],
+    down: Collection[int],
     former: Iterable[QuorumVerifier],
 ) -> Iterator[Doubt]:
     """Yield the reasons why a search that finds no harm is no pass. The servers have run with ``former``."""
-    if recording.ensemble is None:
+    if recording.ensemble is None and not recording.is_standalone:
         yield Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters)
     damaged, faulty = (
         tuple(sid for sid, disk in disks.items() if disk.kind is kind and sid not in down)
@@ -78,18 +97,29 @@ def list_limitations(
         sid for sid, disk in disks.items() if disk.recovery.damage and sid not in (*down, *faulty)
     ):
         yield Doubt(DoubtKind.DAMAGED_TREE, harmed)
-    # Replacing a disk also destroys the parts of it that cannot be read.
-    replaced = [disk for sid, disk in found.items() if disk.files and not disks[sid].is_as_found]
-    unread = {disk.server for disk in replaced if disk.reason and not disk.repair}
-    unread |= {sid for sid, disk in disks.items() if disk.kind in PARTLY_SEEN and sid not in damaged}
-    unread |= {sid for sid in down if disks[sid].recovery.lacks_transactions}
+    # A copy or a backup does not show what the disk that it replaces once had.
+    hiding = {
+        sid
+        for sid, disk in disks.items()
+        if (found[sid].files and _may_hide_commits(found[sid]))
+        or (disk.kind is not DiskKind.COPIED and _may_hide_commits(disk))
+    }
+    complete = {sid for sid, disk in found.items() if disk.runs and disk.kind is not DiskKind.OLDER} - hiding
+    newest = max(disk.last_zxid for disk in (*found.values(), *disks.values()))
+    is_log_missing = any(found[sid].snapshot_end > newest for sid in hiding)
+    ahead = tuple(sid for sid, disk in disks.items() if disk.runs and disk.snapshot_end > newest)
+    if ahead and any(
+        disk.files is not disks[ahead[0]].files for sid, disk in disks.items() if sid not in down
+    ):
+        yield Doubt(DoubtKind.DIFFERENT_DATA, ahead, "a snapshot that is ahead of all logs")
     for quorums in former:
-        unsound = {
-            sid for sid in quorums.voters if sid not in found or found[sid].kind is not DiskKind.INTACT
-        }
-        unseen = tuple(sorted(sid for sid in quorums.voters if sid in unread or sid not in found))
-        if unseen and quorums.contains_quorum(frozenset(unsound)):
+        unseen = tuple(sorted(sid for sid in quorums.voters if sid in hiding or sid not in found))
+        if unseen and (is_log_missing or quorums.contains_quorum(quorums.voters - complete)):
             yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
-    supplied = [disk for disk in found.values() if disk.files]
-    if replaced and (any(compare_logs(supplied)) or compare_trees(supplied).is_diverged):
-        yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(disk.server for disk in replaced))
+
+
+def _may_hide_commits(disk: Disk) -> bool:
+    """Return whether the server may have logged transactions that its files do not show, besides a torn one."""
+    disk = disk.repaired or disk
+    is_unreadable = disk.recovery.lacks_transactions or not (disk.recovery.starts or disk.recovery.faults)
+    return disk.kind is DiskKind.MISSING or disk.lacks_logs or is_unreadable

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +15,8 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
-from zabcheck.traces.restart.doubts import check_trees, compare_logs, compare_trees, list_limitations
+from zabcheck.traces.restart.doubts import TreeComparer, check_trees, compare_logs, list_limitations
+from zabcheck.traces.restart.folders import Settings
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
 from zabcheck.traces.results.replicas import SkipReason
@@ -30,7 +31,7 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.model.transaction import Txn
     from zabcheck.traces.ingest.recording import OpenRecording
@@ -44,101 +45,142 @@ class RestartProblem:
 
     result: RestartResult
     bounds: Mapping[str, Any]  # fields of `RestartScope`
-    ranges: Mapping[Txn, ZxidRange] = field(default_factory=dict)
+    disks: Mapping[int, Disk]
+    ranges: Mapping[Txn, ZxidRange]
+    histories: Mapping[int, frozenset[Txn]]  # the `ranges` on each of the `disks`
 
     @property
     def can_search(self) -> bool:
         return "stopped" in self.bounds
 
 
-def prepare_restart(
-    recording: OpenRecording,
-    what_if: WhatIf,
-    first: Sequence[int] = (),
-    trees: ReplicaComparison | None = None,
-) -> RestartProblem:
-    """Read the disks, and build the problem.
+class StoppedEnsemble:
+    """The disks of a recording, as ``found`` and after the what-if options. They are read once for all searches."""
 
-    With ``first``, only the order in which these servers start first is searched. ``trees`` saves the time for a
-    comparison, if the trees of all starting servers are known to agree.
-    """
-    members, found = recording.members, read_disks(recording)
-    disks = apply_what_if(found, what_if, recording)
-    require_members({"first": first}, disks)
-    starting = [
-        disk for sid, disk in disks.items() if sid not in what_if.down and disk.kind not in UNABLE_KINDS
-    ]
-    sids = frozenset(disk.server for disk in starting)
-    abstraction = _Abstraction(recording, found, disks)
-    result = RestartResult(
-        tuple(abstraction.summarize(disk, stays_down=sid not in sids) for sid, disk in disks.items()),
-        notes=recording.notes,
-        is_one_order=bool(first),
-        is_release_assumed=members.is_release_assumed,
-    )
+    def __init__(
+        self,
+        recording: OpenRecording,
+        what_if: WhatIf,
+        first: Sequence[int] = (),
+        trees: ReplicaComparison | None = None,
+    ) -> None:
+        """With ``first``, only the order in which these servers start first is searched. See `TreeComparer`."""
+        if recording.read_errors:  # the options may name servers that only the unreadable files show
+            what_if, first = WhatIf(), ()
+        self.recording, self.what_if, self.first = recording, what_if, tuple(first)
+        self.settings, self.found = Settings(recording), read_disks(recording)
+        self.disks = apply_what_if(self.found, what_if, recording)
+        require_members({"first": first}, self.disks)
+        # A server outside the configuration in force never starts, but its data counts.
+        self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
+        self._trees = TreeComparer(self.found.values(), trees)
 
-    def refuse(*doubts: Doubt) -> RestartProblem:
-        return RestartProblem(replace(result, limitations=doubts), {"release": members.release})
+    def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
+        return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
 
-    doubts = list(check_setup(recording, starting))
-    if missing := [s for s in members.voters if disks[s].kind is DiskKind.MISSING and s not in what_if.down]:
-        doubts.append(Doubt(DoubtKind.MISSING_DIRECTORY, tuple(missing)))
-    elif not abstraction.range_by_txn:
-        doubts.append(Doubt(DoubtKind.NO_DATA))
-    elif not members.is_quorum(sids):
-        doubts.append(Doubt(DoubtKind.NO_QUORUM, tuple(sorted(disks.keys() - sids))))
-    if doubts:
-        return refuse(*doubts)
-    if first and not (sids.issuperset(first) and members.is_quorum(frozenset(first))):
-        raise UsageError(
-            f"--first {','.join(map(str, first))} is not a quorum of servers that can start",
-            hint=f"these can start: {join_with_and(sorted(sids))}",
+    def are_in_conflict(self, disks: Sequence[Disk]) -> bool:
+        """Return whether equal zxids may have different data, other than through known damage."""
+        whole = (disk for disk in disks if not (disk.recovery.damage or disk.recovery.lacks_transactions))
+        return any(compare_logs(disks)) or any(check_trees(self._trees.compare(whole)))
+
+    def build_problem(self, disks: Mapping[int, Disk]) -> RestartProblem:
+        """Return the problem in which the servers start on ``disks``."""
+        members, starting = self.recording.members, self.list_starting(disks)
+        abstraction = _Abstraction(self, disks)
+        result = RestartResult(
+            tuple(abstraction.summarize(disk, stays_down=disk not in starting) for disk in disks.values()),
+            notes=self.recording.notes,
+            is_one_order=bool(self.first),
+            is_release_assumed=members.is_release_assumed,
+            only_myid=tuple(
+                sid for sid, disk in self.found.items() if disk.kind is DiskKind.EMPTY and not disk.files
+            ),
+            is_config_given=self.recording.is_config_given,
         )
-    # The disk of a server that stays down counts too, because that server may return.
-    if conflict := next(compare_logs(list(disks.values())), None):
-        return refuse(conflict)
-    trees = trees or compare_trees(starting)
-    if conflict := next(check_trees(trees), None):
-        return refuse(conflict)
-    limitations = list_limitations(recording, found, disks, what_if.down, abstraction.former_quorums)
-    uncompared = {each.server for each in trees.skipped if each.reason is not SkipReason.EMPTY}
-    longest = max(disk.measure_longest_record() for disk in starting)
-    result = replace(
-        result,
-        limitations=(*check_addresses(recording), *limitations),
-        uncompared=tuple(sorted(uncompared | abstraction.find_unlinked(starting))),
-        longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
-    )
-    bounds = abstraction.build_bounds(starting) | {"first": frozenset(first)}
-    return RestartProblem(result, bounds, abstraction.range_by_txn)
+        bounds: dict[str, Any] = {"release": members.release}
+        if obstacles := self._find_obstacles(disks, has_data=bool(abstraction.range_by_txn)):
+            result = replace(result, limitations=obstacles)
+        else:
+            skipped = self._trees.compare(starting).skipped
+            uncompared = {each.server for each in skipped if each.reason is not SkipReason.EMPTY}
+            uncompared &= {disk.server for disk in starting if disk.kind is not DiskKind.COPIED}
+            longest = max(disk.measure_longest_record() for disk in starting)
+            result = replace(
+                result,
+                limitations=tuple(self._list_limitations(disks, abstraction)),
+                uncompared=tuple(sorted(uncompared | abstraction.find_unlinked())),
+                longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
+            )
+            bounds = abstraction.build_bounds(starting) | {"first": frozenset(self.first)}
+        histories = {sid: frozenset(abstraction.histories[disk]) for sid, disk in disks.items()}
+        return RestartProblem(result, bounds, disks, abstraction.range_by_txn, histories)
+
+    def _find_obstacles(self, disks: Mapping[int, Disk], *, has_data: bool) -> tuple[Doubt, ...]:
+        """Return the doubts that prevent a search."""
+        members, starting = self.recording.members, self.list_starting(disks)
+        sids = frozenset(disk.server for disk in starting)
+        started = [disk for sid, disk in disks.items() if sid not in self.down]
+        doubts = list(check_setup(self.recording, self.settings, started))
+        if missing := [
+            d.server for d in started if d.kind is DiskKind.MISSING and d.server in members.voters
+        ]:
+            doubts.append(Doubt(DoubtKind.MISSING_DIRECTORY, tuple(missing)))
+        elif not has_data:
+            doubts.append(Doubt(DoubtKind.NO_DATA))
+        elif not members.is_quorum(sids):
+            doubts.append(Doubt(DoubtKind.NO_QUORUM, tuple(sorted({*members.voters} - sids))))
+        if doubts:
+            return tuple(doubts)
+        if self.first and not (sids.issuperset(self.first) and members.is_quorum(frozenset(self.first))):
+            raise UsageError(
+                f"--first {','.join(map(str, self.first))} is not a quorum of servers that can start",
+                hint=f"these can start: {join_with_and(sorted(sids))}",
+            )
+        # The disk of a member that stays down counts too, because that server may return.
+        returning = [disks[sid] for sid in self.recording.list_members()]
+        conflict = next(compare_logs(returning), None) or next(
+            check_trees(self._trees.compare(starting)), None
+        )
+        return (conflict,) if conflict else ()
+
+    def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:
+        yield from check_addresses(self.recording, self.settings)
+        yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
+        members = self.recording.list_members()
+        supplied = [disk for disk in self.found.values() if disk.files]
+        unused = [d.server for d in supplied if d.server not in members or not disks[d.server].is_as_found]
+        if unused and self.are_in_conflict(supplied):
+            yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))
 
 
 class _Abstraction:
     """The disks as files of the model, and the range that each of its transactions stands for."""
 
-    def __init__(
-        self, recording: OpenRecording, found: Mapping[int, Disk], disks: Mapping[int, Disk]
-    ) -> None:
+    def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk]) -> None:
+        recording, found = ensemble.recording, ensemble.found
         self._members, self._found, self._disks = recording.members, found, disks
         # The transactions on a disk that is wiped or restored are at stake too.
-        copies = list(dict.fromkeys((*found.values(), *disks.values())))
+        copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values())))
         self._ranges = Ranges(copies)
         kind = Files if self._members.release == FIXED else RecordedFiles
         self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}
-        self._histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
+        self.histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
         # With another zoo.cfg, the recorded lists still decide what was committed.
-        recorded = list_loaded_configs(recording) if recording.is_config_given else ()
+        recorded = list_loaded_configs(recording, ensemble.settings) if recording.is_config_given else ()
         self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
+        originals = [disk for disk in copies if disk.kind is not DiskKind.COPIED]
         self.range_by_txn = {
             span.txn: self._describe_range(span, holders)
             for span in self._ranges.spans
-            if (holders := [disk for disk in copies if span.txn in self._histories[disk]])
+            if (holders := [disk for disk in originals if span.txn in self.histories[disk]])
         }
 
     def _describe_range(self, span: Span, holders: Sequence[Disk]) -> ZxidRange:
-        oldest = self._histories[holders[0]][0]
+        oldest = self.histories[holders[0]][0]
         is_unrelated = all(
-            oldest not in txns for disk, txns in self._histories.items() if disk not in holders
+            oldest not in txns
+            for disk, txns in self.histories.items()
+            if disk not in holders and disk.kind is not DiskKind.COPIED
         )
         return ZxidRange(
             Hex(span.first),
@@ -153,7 +195,7 @@ class _Abstraction:
         )
 
     def summarize(self, disk: Disk, *, stays_down: bool) -> ServerDisk:
-        last = max([disk.covered_zxid, *(run.last for run in disk.runs)])
+        last = disk.covered_or_logged_zxid
         return ServerDisk(
             disk.server,
             disk.kind,
@@ -162,21 +204,22 @@ class _Abstraction:
             disk.current_epoch,
             last_zxid=Hex(last) if last else None,
             lacks=sum(
-                each.count for txn, each in self.range_by_txn.items() if txn not in self._histories[disk]
+                each.count for txn, each in self.range_by_txn.items() if txn not in self.histories[disk]
             ),
             reason=disk.reason,
             repair=disk.repair,
             faults=disk.recovery.faults,
             faulty_releases=disk.recovery.faulty_releases,
             failure=disk.recovery.failure,
+            lacks_logs=disk.lacks_logs or self._found[disk.server].lacks_logs,
         )
 
-    def find_unlinked(self, disks: Sequence[Disk]) -> set[int]:
+    def find_unlinked(self) -> set[int]:
         """Return the servers whose last transaction another snapshot is only assumed to have."""
         return {
             disk.server
-            for disk, other in permutations(disks, 2)
-            if self._histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
+            for disk, other in permutations(self._found.values(), 2)
+            if self.histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
         }
 
     def build_bounds(self, starting: Sequence[Disk]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from zabcheck.checker.run import check
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.presets.restart import RestartScope, model
 from zabcheck.traces.restart.disks import WhatIf
-from zabcheck.traces.restart.problem import RestartProblem, prepare_restart
+from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
 from zabcheck.traces.results.restart import (
     Doubt,
     DoubtKind,
@@ -28,27 +28,26 @@ if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.presets.restart import Outcome
     from zabcheck.traces.ingest.recording import OpenRecording
-    from zabcheck.traces.results.replicas import ReplicaComparison
 
-__all__ = ["WhatIf", "search_start_orders", "summarize_search"]
+__all__ = ["WhatIf", "search_problem", "search_start_orders", "summarize_search"]
 
 # Seven servers need a tenth of this. It keeps nine from delaying a validation.
 MAX_STATES = 4_000_000
 
 
-def search_start_orders(
-    recording: OpenRecording, what_if: WhatIf | None = None, trees: ReplicaComparison | None = None
-) -> RestartResult:
-    """Search all start orders within the default bounds and the enclosing limits. See `prepare_restart`."""
-    problem = prepare_restart(recording, what_if or WhatIf(), trees=trees)
+def search_start_orders(recording: OpenRecording, what_if: WhatIf | None = None) -> RestartResult:
+    """Search all start orders of a recording within the default bounds and the enclosing limits."""
+    ensemble = StoppedEnsemble(recording, what_if or WhatIf())
+    return search_problem(ensemble.build_problem(ensemble.disks))
+
+
+def search_problem(problem: RestartProblem) -> RestartResult:
+    """Return the start orders of a problem, or only its doubts if they prevent a search."""
     if not problem.can_search:
         return problem.result
     scope = RestartScope(**problem.bounds)
-    return summarize_search(
-        problem,
-        scope,
-        check(model, scope, Options(limits=Limits(states=MAX_STATES), all_violations=True, cache=False)),
-    )
+    options = Options(limits=Limits(states=MAX_STATES), all_violations=True, cache=False)
+    return summarize_search(problem, scope, check(model, scope, options))
 
 
 def summarize_search(problem: RestartProblem, scope: RestartScope, search: CheckResult) -> RestartResult:
@@ -62,6 +61,8 @@ def summarize_search(problem: RestartProblem, scope: RestartScope, search: Check
     unfinished = []
     if not search.is_exhaustive:
         unfinished.append(Doubt(DoubtKind.UNFINISHED, detail=search.reason or "a limit stopped the search"))
+        # Only a complete search shows that an order is harmless.
+        orders = [order for order in orders if order.is_harmful]
     for first in () if unfinished else _list_first_quorums(scope):
         if not any(outcome.running == everyone for outcome in by_first[first]):
             detail = f"the servers never settle if {join_with_and(sorted(first))} start first"

@@ -26,6 +26,7 @@ class DiskKind(StrEnum):
     REPAIRED = "repaired"
     RESTORED = "restored"
     WIPED = "wiped"
+    COPIED = "copied"  # a plan has replaced it with another server's
 
 
 # A search leaves out the servers with these disks.
@@ -54,6 +55,8 @@ class ServerDisk:
     """If the release is unknown: those that have some of the `faults`."""
     failure: StartFailure | None = None
     """The step at which a start on these files fails."""
+    lacks_logs: bool = False
+    """Whether it has no transaction log, or replaces a disk that has none."""
 
     @property
     def is_empty(self) -> bool:
@@ -107,7 +110,9 @@ class DoubtKind(StrEnum):
     SERVER_LISTS = "differing server lists"
     PENDING_RECONFIG = "pending reconfiguration"
     UNREAD_FOLDER = "unread folder"
+    MISPLACED_FILES = "misplaced files"
     ORACLE = "oracle quorum"
+    UNMODELED_SETTING = "unmodeled setting"
     MISSING_DIRECTORY = "missing directory"
     DIFFERENT_DATA = "different data"
     NO_DATA = "no data"
@@ -121,6 +126,9 @@ class DoubtKind(StrEnum):
     UNSEEN_COMMITS = "unseen commits"
     REPLACED_HISTORY = "replaced history"
     EARLIER_LOSS = "earlier loss"
+    # These only withhold a plan.
+    UNKNOWN_FOLDERS = "unknown folders"
+    HARMFUL_ORDER = "harmful order"
 
 
 @dataclass(frozen=True)
@@ -151,6 +159,10 @@ class RestartResult:
     is_release_assumed: bool = False
     notes: tuple[str, ...] = ()
     """Remarks on the recording, such as the files that were ignored."""
+    only_myid: tuple[int, ...] = ()
+    """The servers that are assumed to have lost their data, because their folders have none."""
+    is_config_given: bool = False
+    """Whether the caller's server list replaces those in the recording."""
 
     @property
     def is_harmful(self) -> bool:
@@ -166,13 +178,12 @@ class RestartResult:
 
     @property
     def doubts(self) -> tuple[Doubt, ...]:
-        """The reasons why the result is inconclusive; empty if it is not."""
-        return () if self.is_harmful else self.limitations
+        """An alias of `limitations`."""
+        return self.limitations
 
     @property
     def recommended(self) -> StartOrder | None:
-        """The best order of a complete search. It does harm only if every possible order does."""
-        if self.is_one_order and self.is_harmful:
+        """The best order of a search without doubts. It does harm only if every possible order does."""
+        if self.limitations or not self.orders or (self.is_one_order and self.is_harmful):
             return None
-        is_complete = all(doubt.kind is not DoubtKind.UNFINISHED for doubt in self.limitations)
-        return self.orders[0] if self.orders and is_complete else None
+        return self.orders[0]

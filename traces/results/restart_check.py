@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import CheckResult
 from zabcheck.traces.results.restart import RestartResult
+
+if TYPE_CHECKING:
+    from zabcheck.traces.results.plan import RecoveryPlan
 
 
 @dataclass(frozen=True)
@@ -13,3 +17,4 @@ class RestartCheck(CheckResult):
     """The result of `zabcheck.check` for the model ``restart``."""
 
     restart: RestartResult = field(default_factory=RestartResult)
+    plan: RecoveryPlan | None = None

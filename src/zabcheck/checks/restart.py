@@ -1,4 +1,4 @@
-"""``check restart``: builds the query from a recording, and adds the start orders to the result of its search."""
+"""``check restart``: builds the query from a recording, and adds the start orders and the plan to the result of its search."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import os
 import re
 from argparse import ArgumentTypeError
 from dataclasses import dataclass, field, replace
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.argument_types import parse_server_ids
@@ -16,17 +17,18 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.early_stop import build_empty_result
 from zabcheck.checker.exploration.query import Query, build_query
 from zabcheck.checker.result import append_remarks
-from zabcheck.checker.run import run_query
+from zabcheck.checker.run import check, run_query
 from zabcheck.model import RESTART_INPUTS
 from zabcheck.option_parsing import as_tuple, require_known_options
-from zabcheck.reports.text.restart import describe_action, describe_doubts, list_assumptions
+from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
+from zabcheck.reports.text.restart import describe_doubts, list_disk_assumptions, list_search_assumptions
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.restart.disks import WhatIf
-from zabcheck.traces.restart.problem import prepare_restart
+from zabcheck.traces.restart.planner import plan_recovery
+from zabcheck.traces.restart.problem import StoppedEnsemble
 from zabcheck.traces.restart.search import summarize_search
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 from zabcheck.traces.results.restart_check import RestartCheck
-from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -34,15 +36,15 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.problem import RestartProblem
+    from zabcheck.traces.results.restart import RestartResult
 
 
 @dataclass(frozen=True)
 class RestartQuery(Query):
     """A query whose scope was read from a recording."""
 
-    recording: OpenRecording = field(kw_only=True)
+    ensemble: StoppedEnsemble = field(kw_only=True)
     problem: RestartProblem = field(kw_only=True)
     inputs: Mapping[str, str] = field(kw_only=True)
     """The options of `RESTART_INPUTS` that were given, in the form in which a result stores them."""
@@ -71,9 +73,10 @@ def prepare_restart_query(
         [files["recording"]], bounds.get("release"), files.get("quorum"), allow_bundled=True
     )
     restored = {sid: _read_backup(sid, path) for sid, path in backups.items()}
-    problem = prepare_restart(
+    ensemble = StoppedEnsemble(
         recording, WhatIf(sids["down"], sids["wipe"], restored, sids["repair"]), sids["first"]
     )
+    problem = ensemble.build_problem(ensemble.disks)
     query = build_query(model, {**bounds, **problem.bounds}, options, variant)
     lists = {**sids, "restore": [f"{sid}={path}" for sid, path in backups.items()]}
     inputs = {"recording": files["recording"]} | {
@@ -81,7 +84,7 @@ def prepare_restart_query(
     }
     return RestartQuery(
         **vars(replace(query, files=files, given=frozenset(bounds))),
-        recording=recording,
+        ensemble=ensemble,
         problem=problem,
         inputs=inputs,
     )
@@ -132,32 +135,48 @@ def _read_backup(sid: int, path: str) -> Sequence[Source]:
 
 def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     """Search the start orders, if the recording allows it. A doubt turns a pass into an incomplete result."""
-    restart = query.problem.result
+    restart, shows_loss = query.problem.result, cache(partial(_shows_loss, query))
+    options = replace(query.options, all_violations=True, cache=False)
     if query.problem.can_search:
-        search = run_query(
-            replace(query, options=replace(query.options, all_violations=True, cache=False)), engine
-        )
+        search = run_query(replace(query, options=options), engine)
         restart = summarize_search(query.problem, query.scope, search)
-        if not restart.is_harmful and any(order.dropped for order in restart.orders) and _shows_loss(query):
-            restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
     else:
         search = build_empty_result(query.model.name, query.options, engine, StopReason(StopCause.OTHER), 0.0)
         search = replace(search, chosen=query.chosen, subject=query.subject, remarks=query.remarks)
+
+    def search_changed(problem: RestartProblem, as_given: RestartResult = restart) -> RestartResult:
+        """Search other disks within the same bounds and limits."""
+        if not problem.can_search:
+            return problem.result
+        if problem.disks == query.problem.disks:
+            return as_given
+        scope = query.model.scope(
+            **{name: getattr(query.scope, name) for name in query.given} | {**problem.bounds}
+        )
+        others = replace(options, checkpoint=None, resume=None, witness=None)
+        return summarize_search(
+            problem, scope, check(query.model, scope, others, engine=engine, variant=query.variants)
+        )
+
+    plan = plan_recovery(query.ensemble, search_changed, shows_loss)
+    if not restart.is_harmful and any(order.dropped for order in restart.orders) and shows_loss():
+        restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
-        reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart))
+        reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart.limitations, restart.disks))
         search = replace(search, verdict="incomplete", reason=str(reason), stop_reason=reason)
     scope = {**search.scope, "release": query.scope.release, **query.inputs}
-    assumptions = tuple(list_assumptions(restart, scope)) if restart.orders else ()
+    own = list_disk_assumptions(restart, plan.release) if restart.orders else ()
+    bounds = list_search_assumptions(restart, scope) if restart.orders or plan.procedure else ()
+    assumptions = tuple(dict.fromkeys((*own, *list_plan_assumptions(plan), *bounds)))
     remarks = (Remark(RemarkKind.ASSUMPTION, f"the check assumes that {text}", text) for text in assumptions)
-    search = append_remarks(search, *filter(None, [describe_action(restart)]), *remarks)
-    return RestartCheck(**vars(replace(search, scope=scope, assumptions=assumptions)), restart=restart)
+    search = append_remarks(search, describe_plan(plan), *remarks)
+    return RestartCheck(
+        **vars(replace(search, scope=scope, assumptions=assumptions)), restart=restart, plan=plan
+    )
 
 
 def _shows_loss(query: RestartQuery) -> bool:
-    """Return whether the servers' logs show a lost commit. A dropped transaction may then be its last copy."""
-    if not query.recording.files.logs:
-        return False
-    from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - slow to import
+    from zabcheck.traces.diagnosis.recovery_plan import shows_loss  # noqa: PLC0415 - slow to import
+    from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
-    outcome = validate_recording(query.recording, query.options.limits)
-    return outcome.status is Status.DATA_LOSS or bool(outcome.probably_lost)
+    return shows_loss(validate_recording(query.ensemble.recording, query.options.limits))

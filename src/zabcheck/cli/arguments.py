@@ -50,7 +50,7 @@ RESTART_OPTIONS = {
     "restore": ("--restore N=DIR...", "what if this server starts from the backup in DIR?"),
     "repair": (
         "--repair N...",
-        "what if the files that stop this server are moved aside, as `validate` advises?",
+        "what if this server's files are repaired, as in the plan?",
     ),
     "first": ("--first N...", "check only the order in which these servers start first, and show its trace"),
     "quorum": ("--quorum FILE", "the zoo.cfg with which all servers start (default: those in the recording)"),

@@ -44,6 +44,12 @@ class RedactedRecording(OpenRecording):
     def redact_znode_path(self, path: str) -> str:
         return self.redactor.redact_znode_path(path)
 
+    def redact_file_path(self, path: str) -> str:
+        return self.redactor.redact_file_path(path)
+
+    def redact_message(self, text: str) -> str:
+        return self.redactor.redact_text(text)
+
     def read_disks(self, *, has_runs: bool = False) -> list[Iterator[Base]]:  # noqa: ARG002 - each record is redacted
         return [self.redactor.redact_events(disk) for disk in super().read_disks()]
 

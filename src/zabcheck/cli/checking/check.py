@@ -51,7 +51,7 @@ Without a model, run the standard suite, which checks both guarantees of Zab in
 several scopes, and along random walks with random options. Its only bound is --release (default: fixed).
 
 `zabcheck check restart --from RECORDING` checks every order in which stopped
-servers can start, from their real data directories."""
+servers can start, from their real data directories, and plans their recovery."""
 
 EPILOG = """\
 A numeric bound also accepts a range or list, such as --servers 2..4 or

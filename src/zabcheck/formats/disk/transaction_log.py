@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import re
 import sys
+from collections import deque
 from dataclasses import dataclass
 from struct import Struct
 from typing import TYPE_CHECKING, cast
@@ -99,13 +100,14 @@ class TxnLogReader:
 
     After iteration, ``torn_offset`` is the offset of a partially written last record, and ``garbage_offset`` that
     of non-zero bytes in the padding. Both are ``None`` if the file ends cleanly. ``torn_length`` is the length field of
-    a torn record, even if an `IgnoredRecordsError` was raised.
+    a torn record, even if an `IgnoredRecordsError` was raised, and ``end_offset`` follows the last intact record.
     """
 
     def __init__(self, source: Source) -> None:
         self.source = source
         self.torn_offset: int | None = None
         self.torn_length = 0
+        self.end_offset = 0
         self.garbage_offset: int | None = None
 
     def __iter__(self) -> Iterator[tuple[int, int, bytes]]:
@@ -159,8 +161,9 @@ class TxnLogReader:
                 buffer_offset, position, available = buffer_offset + position, 0, len(data)
                 if available < min_size:
                     break
+            self.end_offset = buffer_offset + position
             if checks_end:
-                self._classify_end(stream, data[position:], buffer_offset + position)
+                self._classify_end(stream, data[position:], self.end_offset)
 
     def _check_header(self, stream: BinaryIO, data: bytes) -> None:
         name = self.source.name
@@ -210,6 +213,20 @@ class TxnLogReader:
             )
             error.last_zxid = TXN_HEADER.unpack_from(rest, offsets[-1] + RECORD_PREFIX.size)[2]
             raise error
+
+
+def read_without_torn_record(source: Source) -> bytes | None:
+    """Return a log up to its damaged record, or ``None`` if anything but padding follows that record."""
+    reader = TxnLogReader(source)
+    try:
+        deque(reader.read(checks_end=False), maxlen=0)
+        with source.open() as stream:
+            intact, rest = stream.read(reader.end_offset), stream.read().rstrip(b"\0")
+    except UnreadableError:
+        return None
+    _, length = RECORD_PREFIX.unpack(rest[: RECORD_PREFIX.size].ljust(RECORD_PREFIX.size, b"\0"))
+    size = RECORD_PREFIX.size + (length + 1 if 0 <= length <= MAX_BUFFER_SIZE else 0)
+    return intact if 0 < len(rest) <= size and not list(_find_valid_records(rest)) else None
 
 
 def _read_at_least(stream: BinaryIO, data: bytes, min_size: int) -> bytes:

@@ -15,11 +15,12 @@ import threading
 import zipfile
 import zlib
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, BinaryIO, Protocol, cast
 
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.archive_links import ArchiveLinks
 from zabcheck.formats.streams.seekable_gzip import GzipIndex, SeekableGzipReader, describe_excess_expansion
 from zabcheck.input_limits import (
     ARCHIVE_MEMBERS,
@@ -110,22 +111,23 @@ def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source
     """Yield a source for each file at or under ``path``, in name order, and for each member of an archive.
 
     Files ending in ``.gz`` are decompressed on the fly. Nested archives are not expanded. Symbolic links are
-    followed, but each directory is visited once. Devices, pipes and sockets are skipped.
+    followed, but each directory is visited once. A broken link is a source that fails to open. Devices, pipes and
+    sockets are skipped.
 
     If ``unread`` is given, a corrupt archive or unreadable subdirectory appends a message to it instead of raising
     `UnreadableError`, and the walk continues.
     """
     for name, file, size in _walk_files(path, unread):
         try:
-            yield from _iter_file_sources(name, file, size)
+            yield from [_make_broken_link(name)] if size is None else _iter_file_sources(name, file, size)
         except UnreadableError as error:
             if unread is None:
                 raise
             unread.append(str(error))
 
 
-def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Path, int]]:
-    """Yield (printable name, path, size) for each regular file at or under ``root``, depth first."""
+def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Path, int | None]]:
+    """Yield (printable name, path, size) for each regular file and broken link, which has no size, depth first."""
     seen: set[tuple[int, int]] = set()
     stack = [(escape_unprintable(str(root)), root)]
     while stack:
@@ -134,7 +136,8 @@ def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Pat
             status = path.stat()
         except (OSError, ValueError) as error:
             if path is not root and path.is_symlink():
-                continue  # dangling link
+                yield name, path, None
+                continue
             raise _make_unreadable_error(str(path), None, error) from error
         if stat.S_ISREG(status.st_mode):
             yield name, path, status.st_size
@@ -171,6 +174,19 @@ def _make_source(name: str, size: int, open_stored: Callable[[ReadProgress], Bin
     if name.lower().endswith(".gz"):
         return Source(name, None, lambda: _open_gzip(name, open_stored(progress), size), progress=progress)
     return Source(name, size, partial(open_stored, progress), progress=progress)
+
+
+def _make_broken_link(name: str) -> Source:
+    def fail() -> BinaryIO:
+        raise UnreadableError(name, None, "the target of the symbolic link is missing")
+
+    return Source(name, 0, fail)
+
+
+def _follow_links(archive: str, links: ArchiveLinks[Source]) -> Iterator[Source]:
+    for member, target in links.resolve():
+        name = _make_member_name(archive, member)
+        yield _make_broken_link(name) if target is None else replace(target, name=name)
 
 
 def _open_regular_file(name: str, path: Path, progress: ReadProgress | None = None) -> BinaryIO:
@@ -231,7 +247,7 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
             )
         return _guard_stream(member, _TarMember(archive, info), size, file, progress=progress)
 
-    sources = []
+    sources, links = [], ArchiveLinks[Source]()
     try:
         with closing(_open_tar(name, path, size, index)) as tar:  # TarFile.__exit__ skips close on errors
             for count, info in enumerate(_iter_tar_members(name, tar), 1):
@@ -240,11 +256,16 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
                 if info.isreg():
                     member = _make_member_name(name, info.name)
                     sources.append(_make_source(member, info.size, partial(open_member, member, info)))
+                if info.issym() or info.islnk():  # a hard link names its target from the root of the archive
+                    links.add_link(info.name, f"/{info.linkname}" if info.islnk() else info.linkname)
+                else:
+                    links.add_member(info.name, sources[-1] if info.isreg() else None)
     except UnreadableError as error:
         if not isinstance(error, _ArchiveLimitError):
             yield from sources  # the members before the damage
         raise
     yield from sources
+    yield from _follow_links(name, links)
 
 
 class _TarMember:
@@ -344,13 +365,19 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
     # Members can share their compressed data, so the limit on each does not bound the total.
     if sum(info.file_size for info in archive.infolist()) > DECOMPRESSED_SIZE.maximum:
         raise _ArchiveLimitError(name, DECOMPRESSED_SIZE)
-    sources = []
+    sources, links = [], ArchiveLinks[Source]()
     for info in archive.infolist():
-        mode = info.external_attr >> 16
-        if not info.filename.endswith("/") and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode)):
-            member = _make_member_name(name, info.filename)
-            sources.append(_make_source(member, info.file_size, partial(open_member, member, info)))
+        mode, member = info.external_attr >> 16, _make_member_name(name, info.filename)
+        source = _make_source(member, info.file_size, partial(open_member, member, info))
+        is_file = not info.filename.endswith("/") and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode))
+        sources += [source] * is_file
+        if stat.S_ISLNK(mode):
+            with open_member(member, info, ReadProgress()) as stream:
+                links.add_link(info.filename, os.fsdecode(stream.read(MEMBER_NAME_LENGTH.maximum)))
+        else:
+            links.add_member(info.filename, source if is_file else None)
     yield from sources
+    yield from _follow_links(name, links)
 
 
 class _TooManyMembersError(Exception):

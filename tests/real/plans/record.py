@@ -1,0 +1,161 @@
+"""Runs a busy ensemble from a seed, kills all its servers, damages their disks, and saves the set.
+
+`run_plans` runs this module as a process, which reads a pickled `Job` from its standard input.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import pickle
+import random
+import shutil
+import sys
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from tests.real.diagnosis import maintenance
+from tests.real.diagnosis.busy import steps
+from tests.real.diagnosis.busy.run import WRITES_PER_SECOND
+from tests.real.diagnosis.cluster import Cluster, Storage
+from tests.real.diagnosis.disk import read_log
+from tests.real.diagnosis.observe import save_observation
+from tests.real.diagnosis.random_operator.run import name_transaction
+from tests.real.diagnosis.scenario import Scenario
+from tests.real.diagnosis.truth import OBSERVATION_NAME
+from tests.real.diagnosis.writes import Mix
+from tests.real.plans import damage
+from tests.real.plans.migrations import MIGRATIONS, RECONFIGURATIONS
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from tests.real.diagnosis.cluster import Server
+    from tests.real.diagnosis.observe import Job
+
+SERVERS_NAME = "servers"
+ROUTINE_STEPS = (
+    steps.restart_voter,
+    steps.purge_running_servers,
+    maintenance.kill_leader,
+    maintenance.replace_host,
+)
+
+
+@dataclass(frozen=True)
+class Seed:
+    seed: int
+
+    def __str__(self) -> str:
+        return f"seed {self.seed}"
+
+
+@dataclass
+class StoppedSet:
+    release: str
+    history: list[str]
+    root: str
+    """the folder in which the servers ran, and to which their configurations refer"""
+    homes: dict[str, str]
+    """the folder of each supplied server, by id"""
+    client_ports: dict[str, int]
+    members: list[int]
+    """of the configuration in force"""
+    acknowledged: dict[str, int]
+    """the zxid of each marker, or 0 if it was purged from all logs"""
+
+
+def load_set(folder: Path) -> StoppedSet:
+    return StoppedSet(**json.loads((folder / OBSERVATION_NAME).read_text()))
+
+
+def serve_from_empty_quorum(scenario: Scenario) -> None:
+    """Let a quorum begin a second history, while the other servers keep the first."""
+    cluster = scenario.cluster
+    cluster.kill_all()
+    for server in scenario.rng.sample(cluster.voters, len(cluster.voters) // 2 + 1):
+        server.wipe()
+        server.start()
+
+
+def let_voters_lag(scenario: Scenario) -> None:
+    cluster = scenario.cluster
+    running = [server for server in cluster.voters if server.process]
+    spare = len(running) - len(cluster.voters) // 2 - 1
+    for server in scenario.rng.sample(running, scenario.rng.randint(min(1, spare), spare)):
+        scenario.note(f"server {server.sid}")
+        scenario.stop(server)
+
+
+def run_until_power_fails(scenario: Scenario, migration) -> list[Server]:
+    """Return the retired servers whose files are supplied."""
+    cluster, rng, retired = scenario.cluster, scenario.rng, []
+    cluster.start_all()
+    scenario.write(60)
+    scenario.pick_voter().back_up(cluster.folder / damage.BACKUP_NAME)
+    chosen = rng.sample(ROUTINE_STEPS, rng.choice((0, 1, 1)))
+    chosen += [migration] if migration else [serve_from_empty_quorum] * (rng.random() < 0.08)
+    chosen += [let_voters_lag] * (rng.random() < 0.7)
+    with scenario.workload.keep_busy(cluster, WRITES_PER_SECOND):
+        for step in chosen:
+            scenario.begin(step.__name__)
+            retired += step(scenario) or ()
+            scenario.write()
+        time.sleep(rng.uniform(0.3, 1.2))
+        cluster.kill_all()
+    return retired
+
+
+def damage_disks(scenario: Scenario) -> None:
+    rng, servers = scenario.rng, scenario.cluster.servers
+    for change in rng.choices(list(damage.WEIGHTS), list(damage.WEIGHTS.values()), k=rng.choice((1, 1, 2))):
+        scenario.begin(change.__name__)
+        [count] = rng.choices((1, len(servers) - 1, len(servers)), (4, 4, 0 if change is damage.wipe else 2))
+        for server in rng.sample(servers, count):
+            scenario.note(f"server {server.sid}: {change(server, rng)}")
+
+
+def main(job: Job) -> None:
+    logging.getLogger("kazoo").setLevel(logging.CRITICAL)
+    job.prepare_loopback()
+    rng = random.Random(f"plan {job.plan.seed}")
+    migration = rng.choice(MIGRATIONS) if rng.random() < 0.25 else None
+    cluster = Cluster(
+        job.scratch,
+        list(job.ports),
+        settings=[f"snapCount={rng.choice((60, 100, 300))}", "preAllocSize=64"],
+        is_dynamic=migration in RECONFIGURATIONS,
+        storage=Storage.draw(rng),
+    )
+    release = job.releases[job.plan.seed % len(job.releases)]
+    for _ in range(5 if rng.random() < 0.12 else 3):
+        cluster.add_server(release)
+    if rng.random() < 0.2:
+        cluster.add_server(release, is_observer=True)
+    scenario = Scenario(rng, cluster, job.releases, Mix(has_replay_hazards=rng.random() < 0.15))
+    scenario.begin(f"start {len(cluster.voters)} voters of {len(cluster.servers)}, {cluster.storage}")
+    with scenario.resources:
+        supplied = [*run_until_power_fails(scenario, migration), *cluster.servers]
+    logs = (log for server in supplied for log in server.list_logs())
+    zxids = {name_transaction(record): record.zxid for log in logs for record in read_log(log.read_bytes())}
+    damage_disks(scenario)
+    has_probes = rng.random() < 0.7
+    for server in supplied:
+        home = shutil.copytree(server.home, job.target / SERVERS_NAME / server.home.name)
+        if has_probes:
+            (home / "srvr.txt").write_text(server.probe().format())
+    stopped = StoppedSet(
+        release.version,
+        scenario.history,
+        str(job.scratch),
+        {str(server.sid): server.home.name for server in supplied},
+        {str(server.sid): server.client_port for server in supplied},
+        [server.sid for server in cluster.servers],
+        {path: zxids.get(path, 0) for path in scenario.workload.acknowledged},
+    )
+    save_observation(stopped, job.target)
+
+
+if __name__ == "__main__":
+    main(pickle.load(sys.stdin.buffer))  # noqa: S301 - written by the parent process
