@@ -31,8 +31,7 @@ _DOUBTS = {
     ),
     DoubtKind.SERVER_LISTS: (
         "{detail}",
-        "find the list in force, give it to all its servers and keep the others stopped; "
-        "`zabcheck check restart --quorum FILE` plans with that zoo.cfg",
+        "find the server list in force, and pass its zoo.cfg to `zabcheck check restart` with --quorum FILE",
     ),
     DoubtKind.PENDING_RECONFIG: (
         "the reconfiguration {detail} is pending, which is not modeled",
@@ -53,8 +52,8 @@ _DOUBTS = {
     ),
     DoubtKind.MISSING_DIRECTORY: (
         "the recording has no data directory of {servers}",
-        "supply it (the restart guide shows how for a stopped pod), or run `zabcheck check restart` with "
-        "--wipe N for a lost disk, or --down N for a server that stays down",
+        ("supply it (the restart guide shows how for a stopped pod), or run `zabcheck check restart` with "
+        "--wipe N for a lost disk, or --down N for a server that stays down"),
     ),
     DoubtKind.DIFFERENT_DATA: ("the disks differ in {detail} ({servers})", _RESTORE),
     DoubtKind.NO_DATA: ("no data directory has a transaction", "supply each server's dataDir and dataLogDir"),

@@ -8,9 +8,11 @@ import shutil
 import pytest
 
 from tests.real.ensemble import installed
+from tests.real.plans.trial import change_files
 from tests.real.recovery.__main__ import compare
 from tests.real.recovery.directories import list_files
 from tests.real.test_remedies import Deployment
+from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.traces.results.advice import AdviceKind
 
 pytestmark = [pytest.mark.slow, pytest.mark.servers, pytest.mark.filterwarnings("ignore")]
@@ -125,6 +127,18 @@ def lagging(request, ensemble):
     return sid
 
 
+def follow_plan(ensemble):
+    stop, *steps = serialize_plan(ensemble.request_advice(AdviceKind.FOLLOW_PLAN).plan)["steps"]
+    for sid in ensemble.processes.keys() & stop["servers"]:
+        ensemble.kill(sid)
+    for step in steps:
+        change_files(step, {sid: ensemble.get_home(sid) for sid in ensemble.clients})
+        for sid in step["servers"] if step["kind"] == "start" else ():
+            ensemble.start(sid)
+    ensemble.write(3)
+    ensemble.assert_trees_complete()
+
+
 def test_advised_start_order_keeps_the_only_copy(ensemble, lagging):
     wiped, damaged = sorted(ensemble.processes)
     ensemble.kill(wiped)
@@ -135,12 +149,7 @@ def test_advised_start_order_keeps_the_only_copy(ensemble, lagging):
     ensemble.start_and_fail(damaged)
     ensemble.start(lagging)
     ensemble.wait_for_outage(lagging)
-    first, later = apply_repair(ensemble).start_order
-    assert ({*first}, later) == ({lagging, damaged}, (wiped,))
-    ensemble.leader()
-    ensemble.start(wiped)
-    ensemble.write(3)
-    ensemble.assert_trees_complete()
+    follow_plan(ensemble)
 
 
 def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble, lagging):
@@ -151,7 +160,4 @@ def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble, laggin
         add_headerless_log(ensemble, sid)
         ensemble.start_and_fail(sid)
     ensemble.start(lagging)
-    apply_repair(ensemble)
-    ensemble.write(3)
-    apply_repair(ensemble)
-    ensemble.assert_trees_complete()
+    follow_plan(ensemble)

@@ -1,7 +1,7 @@
 """Chooses the operator's action. The other explanations supply facts, and `reports` only words the result.
 
-For a stopped ensemble whose disks were supplied, the action is the recovery plan. Otherwise, if data is at risk, it is a
-backup: after a loss, a split brain or a divergence, even a restart can truncate the only copy. Otherwise it is the
+For a stopped ensemble whose disks were supplied, the action is the recovery plan. Otherwise, if data is at risk, it is
+a backup: after a loss, a split brain or a divergence, even a restart can truncate the only copy. Otherwise it is the
 smallest safe repair, or the remedy for the most important cause. A pending reconfiguration excludes some steps, and no
 step starts a server outside the configuration in force.
 """

@@ -43,7 +43,7 @@ def find_safe_repair(outcome: Outcome, members: RecordedEnsemble) -> Advice | No
 
 
 def _repair_epoch_files(outcome: Outcome, members: RecordedEnsemble) -> Advice | None:
-    """Return the repair for the only server that is out, if its directory is missing and its error blames an epoch file.
+    """Return the repair of the only server that is out, if its disk is missing and its error blames an epoch file.
 
     The error names one file, but the other may be wrong too.
     """

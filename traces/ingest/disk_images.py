@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import chain
-from os.path import commonprefix
+from itertools import chain, takewhile
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
@@ -66,4 +65,4 @@ def _is_set_aside(folder: str, folders: Mapping[str, object]) -> bool:
 
 def _count_shared(one: str, other: str) -> int:
     """Return the number of leading components that two paths share."""
-    return len(commonprefix([one.split("/"), other.split("/")]))
+    return sum(takewhile(bool, map(str.__eq__, one.split("/"), other.split("/"))))

@@ -39,7 +39,7 @@ def _find_difference(earlier: tuple[int, bytearray], later: tuple[int, bytearray
 
 
 class TreeComparer:
-    """Compares the trees of disks, and reuses each comparison for the same files or, if they agree, for some of them."""
+    """Compares the trees of disks. It reuses a comparison for the same files or, if they agree, for some of them."""
 
     def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
@@ -113,7 +113,7 @@ def list_limitations(
     ):
         yield Doubt(DoubtKind.DIFFERENT_DATA, ahead, "a snapshot that is ahead of all logs")
     for quorums in former:
-        unseen = tuple(sorted(sid for sid in quorums.voters if sid in hiding or sid not in found))
+        unseen = tuple(sorted(hiding | (quorums.voters - found.keys())))
         if unseen and (is_log_missing or quorums.contains_quorum(quorums.voters - complete)):
             yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
 

@@ -72,9 +72,6 @@ class _Planner:
         self._writer = StepWriter(ensemble)
         self._disks = {sid: disk.repaired or disk for sid, disk in ensemble.disks.items()}
         self._problem = ensemble.build_problem(self._disks)
-        self._copies = [
-            disk for disk in dict.fromkeys((*ensemble.found.values(), *self._disks.values())) if disk.files
-        ]
 
     def plan(self) -> RecoveryPlan:
         ensemble, restart = self._ensemble, self._search(self._problem)
@@ -125,7 +122,7 @@ class _Planner:
 
     def _is_about_missing_logs(self, doubt: Doubt) -> bool:
         return doubt.kind is DoubtKind.UNSEEN_COMMITS and all(
-            any(disk.server == sid and disk.lacks_logs for disk in self._copies) for sid in doubt.servers
+            any(disk.server == sid and disk.lacks_logs for disk in self._ensemble.supplied) for sid in doubt.servers
         )
 
     def _find_lacking(self, disk: Disk) -> set[Txn]:
@@ -160,7 +157,7 @@ class _Planner:
         return sources
 
     def _conflict(self, one: Disk, other: Disk) -> bool:
-        return self._ensemble.are_in_conflict(self._copies) and self._ensemble.are_in_conflict([one, other])
+        return self._ensemble.are_in_conflict(self._ensemble.supplied) and self._ensemble.are_in_conflict([one, other])
 
     def _list_copies(self, source: Disk) -> Iterator[dict[int, Disk]]:
         """Yield the disks after ``source`` has replaced the unsound ones, then all that differ from it, then all."""
@@ -207,9 +204,9 @@ class _Planner:
         rivals: Sequence[Disk] = ()
         if DoubtKind.REPLACED_HISTORY in doubts:
             rivals = [
-                disk for disk in self._copies if disk.files is not kept.files and self._conflict(kept, disk)
+                disk for disk in self._ensemble.supplied if self._conflict(kept, disk)
             ]
-        relatives = [disk for disk in self._copies if disk not in rivals]
+        relatives = [disk for disk in self._ensemble.supplied if disk not in rivals]
         found = chain(
             list_changed_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
         )

@@ -73,6 +73,8 @@ class StoppedEnsemble:
         require_members({"first": first}, self.disks)
         # A server outside the configuration in force never starts, but its data counts.
         self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
+        backups = (self.disks[sid] for sid in what_if.restore)
+        self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
         self._trees = TreeComparer(self.found.values(), trees)
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
@@ -147,9 +149,10 @@ class StoppedEnsemble:
         yield from check_addresses(self.recording, self.settings)
         yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
         members = self.recording.list_members()
-        supplied = [disk for disk in self.found.values() if disk.files]
-        unused = [d.server for d in supplied if d.server not in members or not disks[d.server].is_as_found]
-        if unused and self.are_in_conflict(supplied):
+        unused = [
+            sid for sid, disk in self.found.items() if disk.files and not (sid in members and disks[sid].is_as_found)
+        ]
+        if unused and self.are_in_conflict(self.supplied):
             yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))
 
 

@@ -11,7 +11,7 @@ from zabcheck.traces.results.plan import Operation, Step, StepKind
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping
 
     from zabcheck.traces.restart.disks import Disk
     from zabcheck.traces.restart.folders import Folders
@@ -48,10 +48,8 @@ class StepWriter:
             StepKind.TRUNCATE: [each for disk in repaired for each in self._truncate(disk)],
             StepKind.MOVE_FILES: [each for disk in repaired for each in self._move_files(disk)],
             StepKind.SET_ASIDE: [each for sid in replaced for each in self._set_aside(sid)],
-            StepKind.RESTORE: [
-                each for disk in restored for each in self._copy(disk, disk.server, lambda path: path.parent)
-            ],
-            StepKind.COPY: [each for sid in copied for each in self._copy_from(source, disks[sid])],
+            StepKind.RESTORE: [each for disk in restored for each in self._copy(disk, None)],
+            StepKind.COPY: [each for sid in copied for each in self._copy(disks[sid], source)],
         }
         for kind, items in operations.items():
             if servers := tuple(dict.fromkeys(each.server for each in items)):
@@ -98,17 +96,12 @@ class StepWriter:
             path, target = (self.format_path(parent / name) for name in (DATA_FOLDER, SET_ASIDE_NAME))
             yield Operation(sid, path, target, names[parent / DATA_FOLDER])
 
-    def _copy_from(self, source: int | None, disk: Disk) -> Iterator[Operation]:
-        assert source is not None
-        return self._copy(disk, disk.server, lambda path: self._require_folders(source).locate(path.name))
-
-    def _copy(
-        self, disk: Disk, sid: int, locate: Callable[[PurePosixPath], PurePosixPath]
-    ) -> Iterator[Operation]:
-        """Yield a copy of the disk's files to server ``sid``, from the folders in which ``locate`` finds them."""
-        groups: dict[Sequence[PurePosixPath], list[str]] = defaultdict(list)
+    def _copy(self, disk: Disk, source: int | None) -> Iterator[Operation]:
+        """Yield the copies of a disk's files to its server, from the server ``source`` or else from where they are."""
+        groups: dict[tuple[PurePosixPath, PurePosixPath], list[str]] = defaultdict(list)
         for file in sorted(disk.files, key=lambda file: file.basename.startswith("log.")):
             path = PurePosixPath(file.name)
-            groups[locate(path), self._require_folders(sid).locate(path.name)].append(path.name)
+            folder = path.parent if source is None else self._require_folders(source).locate(path.name)
+            groups[folder, self._require_folders(disk.server).locate(path.name)].append(path.name)
         for (folder, target), names in groups.items():
-            yield Operation(sid, self.format_path(folder), self.format_path(target), tuple(names))
+            yield Operation(disk.server, self.format_path(folder), self.format_path(target), tuple(names))

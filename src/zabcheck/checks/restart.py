@@ -1,4 +1,4 @@
-"""``check restart``: builds the query from a recording, and adds the start orders and the plan to the result of its search."""
+"""``check restart``: builds the query from a recording, and adds the start orders and the plan to its result."""
 
 from __future__ import annotations
 

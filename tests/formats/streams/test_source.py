@@ -182,10 +182,10 @@ def test_member_names_with_path_traversal_are_not_extracted(tmp_path: Path) -> N
     assert sorted(path.name for path in tmp_path.iterdir()) == ["a.tar", "b.zip"]
 
 
-def test_links_and_devices_in_archives_are_skipped(tmp_path: Path) -> None:
+def test_links_out_of_archives_are_broken_and_devices_are_skipped(tmp_path: Path) -> None:
     with tarfile.open(tmp_path / "a.tar", "w") as archive:
         for kind in (tarfile.SYMTYPE, tarfile.LNKTYPE, tarfile.FIFOTYPE, tarfile.CHRTYPE, tarfile.DIRTYPE):
-            info = tarfile.TarInfo("x")
+            info = tarfile.TarInfo(f"x{kind.decode()}")
             info.type = kind
             info.linkname = "/etc/passwd"
             archive.addfile(info)
@@ -193,7 +193,22 @@ def test_links_and_devices_in_archives_are_skipped(tmp_path: Path) -> None:
     link.external_attr = 0o120777 << 16
     with zipfile.ZipFile(tmp_path / "b.zip", "w") as packed:
         packed.writestr(link, "/etc/passwd")
-    assert list_names(tmp_path) == []
+    assert list_names(tmp_path) == ["a.tar/x2", "a.tar/x1", "b.zip/y"]
+    for source in walk_sources(tmp_path):
+        with pytest.raises(UnreadableError, match="link"):
+            source.open()
+
+
+def test_links_within_an_archive_are_followed(tmp_path: Path) -> None:
+    (tmp_path / "in/real").mkdir(parents=True)
+    (tmp_path / "in/real/file").write_bytes(b"1")
+    (tmp_path / "in/same").hardlink_to(tmp_path / "in/real/file")
+    (tmp_path / "in/current").symlink_to("real")
+    (tmp_path / "in/link").symlink_to("current/file")
+    with tarfile.open(tmp_path / "a.tar", "w") as archive:
+        archive.add(tmp_path / "in", ".")
+    contents = {source.basename: read_all(source) for source in walk_sources(tmp_path / "a.tar")}
+    assert contents == {"file": b"1", "link": b"1", "same": b"1"}
 
 
 def test_reads_sparse_tar_member(tmp_path: Path) -> None:
@@ -221,7 +236,7 @@ def test_symlink_cycles_are_visited_once(tmp_path: Path) -> None:
     (tmp_path / "out" / "back").symlink_to(tmp_path / "in")
     (tmp_path / "out" / "file").write_bytes(b"")
     (tmp_path / "out" / "link").symlink_to("file")
-    assert list_names(tmp_path / "in") == ["a/file", "out/file", "out/link"]
+    assert list_names(tmp_path / "in") == ["a/file", "nowhere", "out/file", "out/link", "self"]
 
 
 def test_pipes_devices_and_sockets_are_not_opened(tmp_path: Path) -> None:

@@ -25,11 +25,18 @@ COLLECTIONS = ("faults.tar.xz", "flapping.tar.xz", "maintenance.tar.xz", "restar
 def assert_same_action(text, document):
     """Compare the text, whose lines are joined by single spaces, with the JSON report."""
     action = document["action"] or {}
+    if plan := document["plan"]:
+        steps = plan["steps"] or next((choice["steps"] for choice in plan["choices"]), [])
+        assert all(f" {step['number']}. " in text for step in steps)
+        assert all((each["command"] or "") in text for step in steps for each in step["operations"])
+        assert all(step["text"] in action["text"] for step in plan["steps"])
+        assert plan["steps"] or f"Action: {action['text']}" in text.replace(" Also: ", "; ")
+        return
     for label, key in (("Action", "text"), ("Requires", "requires"), ("Assumes", "assumes")):
         shown = re.findall(rf"\b{label}: (.*?)(?= [A-Z][a-z]+: | Timeline for |$)", text)
         assert shown == [action[key]] if action.get(key) else not shown, (label, shown, action)
     if action.get("changes_server"):
-        assert action["start_order"] or action["assumes"].startswith("no disk was lost")
+        assert action["assumes"].startswith("no disk was lost")
 
 
 def run_validate(path, capsys, *options):

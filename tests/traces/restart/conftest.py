@@ -4,10 +4,19 @@ from pathlib import Path
 import pytest
 
 
+def unpack(name, folder):
+    with tarfile.open(Path(__file__).parents[2] / "data/restart" / name) as archive:
+        archive.extractall(folder)
+    return folder / "ensembles"
+
+
 @pytest.fixture(scope="session")
 def ensembles(tmp_path_factory):
     """The folder with the stopped ensembles of ``tests/data/restart``. Tests must not change it."""
-    folder = tmp_path_factory.mktemp("restart")
-    with tarfile.open(Path(__file__).parents[2] / "data/restart/ensembles.tar.gz") as archive:
-        archive.extractall(folder)
-    return folder / "ensembles"
+    return unpack("ensembles.tar.gz", tmp_path_factory.mktemp("restart"))
+
+
+@pytest.fixture(scope="session")
+def recoveries(tmp_path_factory):
+    """Likewise, the recordings of operators' recoveries."""
+    return unpack("recoveries.tar.xz", tmp_path_factory.mktemp("restart"))

@@ -1,15 +1,16 @@
-"""Advice for a stopped ensemble keeps every acknowledged write, and `validate` warns of a harmful start order.
+"""The plan for a stopped ensemble keeps every acknowledged write, and `validate` warns of a harmful start order.
 
 The oracle does not use the search. It reads the epochs and zxids from the files, and lets the best vote win.
 """
 
 import shutil
 import struct
-from itertools import product
+from itertools import combinations, product
 from unittest import mock
 
 import pytest
 
+from tests.real.plans.trial import change_files
 from tests.traces.diagnosis.test_advice import run_validate
 from zabcheck import validate
 from zabcheck.checker.exploration.problem import StopSearch
@@ -75,36 +76,43 @@ def test_oracle_finds_the_loss_that_real_servers_had(ensembles):
     [pytest.param(damage, marks=() if damage in QUICK else pytest.mark.slow) for damage in REPAIRS],
     ids=",".join,
 )
-def test_advised_repair_loses_no_write(damage, ensembles, tmp_path):
+def test_no_order_loses_a_write_after_the_steps(damage, ensembles, tmp_path, capsys):
     root = damage_copy(ensembles, tmp_path, damage)
-    advice = validate(root, "3.8.0").advice
-    assert advice.kind is AdviceKind.MOVE_FILES_ASIDE
-    for server, files in ((advice.server, advice.files), *advice.further_repairs):
-        for name in files:
-            (root / f"s{server}/version-2/{name}").unlink()
-    assert list(root.rglob(EMPTY_LOG)) == []
-    first = advice.start_order[0]
-    assert list_lost(root, first) == []
-    assert set(advice.peers) <= set(first)
+    assert_plan_keeps_everything(root, run(root, capsys)[2]["plan"])
+    assert list(root.glob(f"*/version-2/{EMPTY_LOG}")) == []
+
+
+def assert_plan_keeps_everything(root, plan):
+    """Carry out the steps. The winner of each quorum has all that any disk had, unless the plan names it."""
+    homes = {int(home.name[1:]): home for home in root.glob("s?")}
+    known = set().union(*(read_zxids(home / "version-2") for home in homes.values()))
+    named = {z for each in plan["loss"]["ranges"] for z in range(int(each["first"], 16), int(each["last"], 16) + 1)}
+    for step in plan["steps"]:
+        change_files(step, homes)
+    assert set().union(*(read_zxids(home / "version-2") for home in homes.values())) >= known - named
+    for first in combinations(homes, len(homes) // 2 + 1):
+        assert {*list_lost(root, first)} <= named
+    assert not any(each["may_be_committed"] for each in plan["loss"]["ranges"])
 
 
 def run(folder, capsys):
     return run_validate(folder, capsys, "--release", "3.8.0")
 
 
-# By ensemble: the exit code, the action, the servers that must start first, and a phrase of the warning.
+# By ensemble: the exit code, the changes of the plan, and a phrase of the warning.
+COPY = ["set aside", "copy"]
 ANSWERS = {
-    "outage-full-disk": (4, "move_files_aside", {1, 3}, "servers 1 and 2 first would lose 22"),
-    "full-disk-one-wiped": (4, "move_files_aside", {3}, "servers 1 and 2 first would lose 22"),
-    "full-disk-restored": (4, "move_files_aside", {3}, None),
-    "full-disk-two-wiped": (4, "move_files_aside", {3}, "servers 1 and 2 first would lose 73"),
-    "outage-one-wiped": (4, "start_peer", {1, 3}, "servers 1 and 2 first would lose 22"),
-    "one-wiped": (0, "back_up_before_start", {3}, "servers 1 and 2 first would lose 22"),
-    "two-wiped": (0, "back_up_before_start", {3}, "servers 1 and 2 first would lose 73"),
-    "one-to-three": (0, "back_up_before_start", {1}, "servers 2 and 3 first would lose 32"),
-    "five-one-wiped": (0, "back_up_before_start", {5}, "servers 1, 2 and 3 first would lose 12"),
-    "gap-restored": (0, "back_up_before_start", {3}, "servers 1 and 2 first can leave server 1 with another"),
-    "full-disk": (4, "move_files_aside", {1, 2}, None),
+    "outage-full-disk": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
+    "full-disk-one-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
+    "full-disk-restored": (4, ["move files"], None),
+    "full-disk-two-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 73"),
+    "outage-one-wiped": (4, COPY, "servers 1 and 2 first would lose 22"),
+    "one-wiped": (0, COPY, "servers 1 and 2 first would lose 22"),
+    "two-wiped": (0, COPY, "servers 1 and 2 first would lose 73"),
+    "one-to-three": (0, COPY, "servers 2 and 3 first would lose 32"),
+    "five-one-wiped": (0, COPY, "servers 1, 2 and 3 first would lose 12"),
+    "gap-restored": (0, COPY, "servers 1 and 2 first can leave server 1 with another"),
+    "full-disk": (4, ["move files"], None),
 }
 
 
@@ -112,23 +120,17 @@ ANSWERS = {
     "name",
     [pytest.param(name, marks=() if name == "outage-one-wiped" else pytest.mark.slow) for name in ANSWERS],
 )
-def test_names_a_safe_order_after_a_backup(name, ensembles, capsys):
-    exit_code, kind, needed, warning = ANSWERS[name]
-    status, text, document = run(ensembles / name, capsys)
-    action = document["action"]
-    first, _ = action["start_order"]
-    assert (status, action["kind"], action["assumes"]) == (exit_code, kind, None)
-    assert action["text"].startswith("back up all data directories")
-    assert needed <= set(first)
-    assert list_lost(ensembles / name, first) == []
+def test_plans_a_start_in_any_order_after_a_backup(name, ensembles, tmp_path, capsys):
+    exit_code, changes, warning = ANSWERS[name]
+    status, text, document = run(root := shutil.copytree(ensembles / name, tmp_path / "copy"), capsys)
+    action, plan = document["action"], document["plan"]
+    assert (status, action["kind"], action["start_order"]) == (exit_code, "follow_plan", [])
+    assert [step["kind"] for step in plan["steps"]] == ["back up", *changes, "start", "verify"]
+    assert_plan_keeps_everything(root, plan)
     if warning:
         assert warning in document["restart_warning"]
-        assert f"Warning: {document['restart_warning']}" in text
     else:
         assert (document["restart_warning"], "Warning:" in text) == (None, False)
-    assert ("zookeeper.db.autocreate=false" in text) == (
-        "wiped" in name or name in ("one-to-three", "outage-full-disk")
-    )
     assert all(item["action"] == action for item in document["disruptions"] if item["is_ongoing"])
 
 
@@ -161,7 +163,7 @@ def test_without_a_directory_the_repair_states_its_premise(ensembles, tmp_path, 
 
 @pytest.mark.parametrize("name", ["outage-one-wiped", "outage-full-disk"])
 def test_after_a_lost_disk_no_server_is_started_without_a_search(name, ensembles, capsys):
-    with mock.patch.object(explain, "search_restart", side_effect=StopSearch("time limit")):
+    with mock.patch.object(explain, "build_plan", side_effect=StopSearch("time limit")):
         status, text, document = run(ensembles / name, capsys)
     assert (status, document["action"]["changes_server"]) == (4, False)
     assert document["action"]["text"].startswith("back up all data directories")
@@ -170,27 +172,28 @@ def test_after_a_lost_disk_no_server_is_started_without_a_search(name, ensembles
 
 
 @pytest.mark.slow
-def test_no_server_is_started_if_the_only_copy_needs_an_unsafe_repair(ensembles, tmp_path, capsys):
+def test_the_only_copy_is_repaired_before_it_is_copied(ensembles, tmp_path, capsys):
     root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
     (root / "s3/version-2/acceptedEpoch").write_text("unreadable")
     (root / "s3/version-2/currentEpoch").write_text("unreadable")
-    *_, document = run(root, capsys)
-    assert (document["action"]["changes_server"], document["action"]["start_order"]) == (False, [])
-    assert document["action"]["text"].startswith("back up all data directories")
+    steps = run(root, capsys)[2]["plan"]["steps"][1:-2]
+    assert [(step["kind"], step["servers"]) for step in steps] == [("move files", [3]), ("set aside", [1, 2]), ("copy", [1, 2])]
 
 
-def test_equal_zxids_with_different_data_get_no_order(ensembles):
+def test_equal_zxids_with_different_data_leave_the_choice_to_the_operator(ensembles):
     advice = validate(ensembles / "reused-epoch-purged", "3.8.0").advice
-    assert (advice.kind, advice.start_order) == (AdviceKind.PRESERVE_DIVERGED_REPLICAS, ())
+    assert (advice.kind, advice.plan.procedure, len(advice.plan.choices)) == (AdviceKind.CHOOSE_DATA, None, 2)
+    assert all(choice.loss.paths for choice in advice.plan.choices)
 
 
-def test_a_wiped_server_that_has_run_once_is_not_started_without_an_order(ensembles, tmp_path, capsys):
+def test_a_wiped_server_that_has_run_once_is_not_started_without_the_missing_disk(ensembles, tmp_path, capsys):
     root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
     (root / "s2/version-2").mkdir(exist_ok=True)
     shutil.copy(root / "s1/version-2/snapshot.0", root / "s2/version-2")
     shutil.rmtree(root / "s3")
     *_, document = run(root, capsys)
-    assert document["action"]["text"] == "back up all data directories before you start any server"
+    assert (document["action"]["changes_server"], document["plan"]["steps"]) == (False, [])
+    assert [(each["kind"], each["servers"]) for each in document["plan"]["doubts"]] == [("missing directory", [3])]
 
 
 def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tmp_path):
@@ -202,4 +205,4 @@ def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tm
         log.write_text("\n2026-".join([head, *(each for each in entries if each[:14] <= end)]) + "\n")
     outcome = validate(root)
     assert outcome.is_serving
-    assert outcome.advice.start_order == ((1, 3), (2,))
+    assert outcome.advice.plan.procedure.source == 3

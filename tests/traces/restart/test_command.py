@@ -52,9 +52,9 @@ def test_different_disks_fit_a_terminal_and_verbose_lists_every_order(tmp_path, 
     )
     status, text = run(capsys, folder, "--transactions", "0")
     assert (status, len(text.splitlines()) <= 24) == (1, True)
-    assert "Action:" in text
+    assert "Plan:" in text
     assert "Assumes:" in text
-    rows = run(capsys, folder, "--transactions", "0", "--verbose")[1].partition("Action:")[0].splitlines()
+    rows = run(capsys, folder, "--transactions", "0", "--verbose")[1].partition("Assumes:")[0].splitlines()
     assert sum(row.startswith(("  ✓", "  !", "  ✗")) for row in rows) == orders
 
 
@@ -63,7 +63,8 @@ def test_json_has_the_orders_and_the_action_of_the_text(capsys):
     report, text = json.loads(Path("r.json").read_text()), " ".join(capsys.readouterr().out.split())
     restart = report["restart"]
     assert restart["recommended"] == [1, 3]
-    assert f"Action: {restart['action']} " in text
+    assert restart["action"] == "; ".join(step["text"] for step in report["plan"]["steps"])
+    assert report["plan"]["steps"][1]["operations"][0]["command"] in text
     assert [(order["first"], order["leaders"], order["is_harmful"]) for order in restart["orders"]] == [
         ([1, 3], [3], False),
         ([2, 3], [3], False),

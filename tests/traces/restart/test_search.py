@@ -84,7 +84,7 @@ def test_one_different_record_in_the_middle_of_a_log_is_found(tmp_path):
     records = [encode_log([zxid], cxid=3 + (zxid == ALL[5]))[16:].rstrip(b"\0") for zxid in ALL]
     odd = Server(ALL, 1, files={"log.100000001": encode_log([])[:16] + b"".join(records)})
     result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), odd]))
-    assert result.reason == "servers 1 and 3 do not have the same data in transaction 0x100000006"
+    assert result.reason == "the disks differ in transaction 0x100000006 (servers 1 and 3)"
 
 
 HARM = {
@@ -118,7 +118,8 @@ def test_harm(name, tmp_path):
     servers, harmful = HARM[name]
     result = check(write_ensemble(tmp_path, servers))
     assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
-    assert not result.restart.recommended.is_harmful
+    assert not result.restart.orders[0].is_harmful
+    assert result.plan.procedure.changes_files == bool(harmful)
     if not harmful:
         assert "no disk was restored" in result.assumptions
 
@@ -135,7 +136,7 @@ def test_a_history_that_no_log_links_to_the_others_is_assumed_and_backed_up(tmp_
     result = check(write_ensemble(tmp_path, [purged, purged, Server(ALL, 1)]))
     assert result.verdict == "holds"
     assert "the history of server 3 is that of the others, which no log shows" in result.assumptions
-    assert result.remarks[0].startswith("back up")
+    assert result.plan.procedure.search.uncompared == (3,)
 
 
 def test_a_lost_range_includes_the_epochs_that_only_a_snapshot_has(tmp_path):
@@ -186,7 +187,9 @@ def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
     (folder / "s3/zoo.cfg").write_text(format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n"))
     assert check(folder).verdict == "holds"
-    logs.parent.rename(folder / "s3/txn.old")
+    logs.parent.rename(folder / "s3/wal")
+    assert check(folder).verdict == "holds"
+    (folder / "s3/wal").rename(folder / "s3/txn.old")
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
 
 
@@ -253,14 +256,18 @@ def test_a_long_record_and_a_needed_empty_voter_are_assumptions(tmp_path):
     }
 
 
-def test_the_action_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
-    assert (
-        "empty version-2 on server 1; start servers 2 and 3"
-        in check(ensembles / "lagging", wipe=1).remarks[0]
-    )
-    assert check(ensembles / "one-wiped", wipe=3).remarks[0].startswith("keep the data of server 3")
+def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
+    def list_steps(name, **scope):
+        return [(step.kind, step.servers) for step in check(ensembles / name, **scope).plan.procedure.steps[1:-1]]
+
+    assert list_steps("lagging", wipe=1) == [("set aside", (1,)), ("start", (1, 2, 3))]
+    assert list_steps("lagging", down=1) == [("start", (2, 3))]
+    assert list_steps("lagging", restore={1: ensembles / "backup-epoch-1"})[:2] == [("set aside", (1,)), ("restore", (1,))]
+    assert list_steps("one-wiped", first="1,3") == [("start", (1, 3)), ("start", (2,))]
+    plan = check(ensembles / "one-wiped", wipe=3).plan
+    assert (plan.procedure, [choice.loss.path_count for choice in plan.choices]) == (None, [20])
     chosen = check(ensembles / "one-wiped", first="1,2")
-    assert (chosen.restart.recommended, chosen.remarks[0][:26]) == (None, "do not start in this order")
+    assert (chosen.restart.recommended, chosen.plan.procedure, chosen.plan.choices) == (None, None, ())
 
 
 def test_release_fixed_lets_a_server_with_a_later_epoch_join(tmp_path):
@@ -303,7 +310,7 @@ def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_pa
     ]
     result = check(write_ensemble(tmp_path / "other", HARM["an empty disk"][0]), down=3)
     assert result.restart.recommended.is_harmful
-    assert result.remarks[0].startswith("back up all data directories; if possible, bring back server 3")
+    assert result.plan.procedure.source == 3
 
 
 def test_what_if(ensembles):
@@ -379,7 +386,8 @@ def test_an_unfinished_search_recommends_nothing(name, ensembles):
     complete = check(ensembles / name)
     result = check(ensembles / name, Options(limits=Limits(depth=complete.depth - 3)))
     assert result.verdict == {"lagging": "incomplete", "two-wiped": "violated"}[name]
-    assert result.restart.recommended is None
+    assert (result.restart.recommended, result.plan.procedure) == (None, None)
+    assert all(order.is_harmful for order in result.restart.orders)
 
 
 @needs_core

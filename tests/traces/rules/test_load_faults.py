@@ -66,6 +66,8 @@ def write_ensemble(folder, history, logs=None, releases=("3.9.5",) * 3):
     for sid, release in enumerate(releases, 1):
         log = history.write(folder / f"s{sid}", is_fuzzy=sid == 2) / "zookeeper.log"
         log.write_text(log.read_text().replace("3.8.0", release)) if logs else log.unlink()
+    with (folder / "zoo.cfg").open("a") as config:
+        config.write("dataDir=/data\n")
     return folder
 
 
@@ -191,9 +193,8 @@ def test_each_server_has_the_loader_of_its_own_release(own, others, tmp_path):
 def test_a_stopped_server_gets_the_repair_before_its_start(defect, tmp_path):
     outcome = validate(write_ensemble(tmp_path, History(defect)), release="3.9.5")
     assert outcome.status is (Status.OUTAGE if defect == "fail" else Status.INCONCLUSIVE)
-    advice = outcome.advice
-    assert (advice.kind, advice.server, advice.files) == (AdviceKind.MOVE_FILES_ASIDE, 2, (FUZZY,))
-    assert advice.is_preventive
+    (operation,) = outcome.advice.plan.procedure.steps[1].operations
+    assert (outcome.advice.kind, operation.server, operation.files) == (AdviceKind.FOLLOW_PLAN, 2, (FUZZY,))
 
 
 def remove_older_snapshot(history, home):
@@ -247,6 +248,8 @@ def test_check_restart_judges_a_backup_and_refuses_an_unconfirmed_repair(tmp_pat
     remove_older_snapshot(history, folder / "s2")
     result = check_restart(folder, release="3.9.5", down=2, restore={1: history.write(tmp_path / "backup")})
     assert (result.verdict, result.restart.disks[0].kind) == ("incomplete", DiskKind.FAULTY)
+    steps = check_restart(folder, release="3.9.5").plan.procedure.steps[1:3]
+    assert [(step.kind, step.servers) for step in steps] == [("set aside", (2,)), ("copy", (2,))]
     with pytest.raises(UsageError, match="--repair 2"):
         check_restart(folder, release="3.9.5", repair=2)
 

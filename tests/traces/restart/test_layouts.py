@@ -1,0 +1,72 @@
+"""The layout of a recording does not change the plan. If it hides a file, the plan is withheld with the cause."""
+
+import shutil
+import tempfile
+from pathlib import Path
+from random import Random
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from tests.traces.restart.ensembles import Server, format_config, write_ensemble
+from tests.traces.restart.test_search import ALL, SOME, check
+from zabcheck.reports.commands.plan import serialize_plan
+
+# Only the logs show that server 3 has more than server 1, whose snapshot is the newer one.
+SERVERS = [Server(SOME, 1, SOME[-1]), Server(), Server(ALL, 1)]
+CONFIG = format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n")
+# The server's folder, its dataDir and its dataLogDir.
+LAYOUTS = (
+    ("s{}", "s{}", "s{}"),
+    ("s{}", "s{}/data", "s{}/datalog"),
+    ("zk-{}", "zk-{}/zookeeper", "zk-{}/wal"),
+    ("host{}/etc", "host{}/var/lib/zookeeper", "host{}/mnt/fast/zookeeper"),
+    ("conf/s{}", "volume-a/s{}", "volume-b/s{}"),
+    ("s{}", "s{}/data.1", "s{}/logs"),
+)
+
+
+def request_plan(path):
+    return serialize_plan(check(path, transactions=0).plan)
+
+
+def arrange(source, root, layout):
+    for sid in (1, 2, 3):
+        conf, data, logs = (root / each.format(sid) for each in layout)
+        for file in (path for path in (source / f"s{sid}").rglob("*") if path.is_file()):
+            folder = {"zoo": conf, "myid": data, "log": logs / "version-2"}.get(file.stem, data / "version-2")
+            folder.mkdir(parents=True, exist_ok=True)
+            shutil.copy(file, folder)
+
+
+@settings(max_examples=30, deadline=None)
+@given(
+    st.sampled_from(LAYOUTS),
+    st.sampled_from([None, "outside", "broken"]),
+    st.sampled_from([None, "gztar", "zip"]),
+    st.integers(0, 99),
+)
+def test_the_layout_does_not_change_the_plan(layout, link, archive, seed):
+    with tempfile.TemporaryDirectory() as scratch:
+        source, root = write_ensemble(Path(scratch, "source"), SERVERS, CONFIG), Path(scratch, "recording")
+        arrange(source, root, layout)
+        if link and archive != "zip":  # shutil writes no link to a zip file
+            moved = Random(seed).choice(sorted(path for path in root.rglob("*") if "version-2" in path.parts))
+            target = moved.rename(Path(scratch, "elsewhere"))
+            moved.symlink_to(target if link == "outside" else target.with_name("missing"))
+        plan = request_plan(shutil.make_archive(str(root), archive, root) if archive else root)
+        if archive != "zip" and (link == "broken" or (link and archive)):
+            assert (plan["steps"], plan["choices"], plan["doubts"][0]["kind"]) == ([], [], "unreadable input")
+            assert moved.name in plan["doubts"][0]["detail"]
+        else:
+            assert plan == request_plan(source)
+            assert plan["steps"][2]["source"] == 3
+
+
+def test_the_logs_of_a_backup_are_not_a_data_log_dir(tmp_path):
+    source = write_ensemble(tmp_path / "source", [Server(ALL, 1, SOME[-1])] * 3, CONFIG)
+    arrange(source, root := tmp_path / "recording", LAYOUTS[2])
+    for sid in (1, 2):
+        shutil.copytree(root / f"zk-{sid}", root / f"zk-{sid}/backup", ignore=shutil.ignore_patterns("myid", "*.cfg"))
+        shutil.rmtree(root / f"zk-{sid}/wal")
+    assert [doubt["kind"] for doubt in request_plan(root)["doubts"]] == ["unseen commits"]

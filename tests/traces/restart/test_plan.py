@@ -1,0 +1,198 @@
+"""The recovery plan for each kind of damage, and the doubts that withhold it."""
+
+import json
+import subprocess
+from pathlib import Path
+from struct import pack
+
+import pytest
+
+from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
+from tests.traces.restart.test_search import ALL, SOME, check
+from zabcheck import validate
+from zabcheck.cli.main import main
+
+COPY = ("set aside", "copy")
+SCRIPT = Path(__file__).parents[3] / "docs/collect-recording.sh"
+
+
+def list_changes(procedure):
+    return [(step.kind, *step.servers) for step in procedure.steps[1:-2]]
+
+
+def list_doubts(plan):
+    assert plan.procedure is None
+    return [(doubt.kind, *doubt.servers) for doubt in plan.doubts]
+
+
+# The changes, the servers that start, and whether the steps are only a fallback.
+PLANS = {
+    "torn-alone": (("truncate",), [1], False),
+    "obs-only": (COPY, [1, 2, 3, 4], False),
+    "torn-two": (("truncate",), [1, 2, 3], False),
+    "new-hosts-epoch": (("move files",), [11, 12, 13], False),
+    "nolog-all": (COPY, [1, 2, 3], True),
+    "nolog-two": (COPY, [1, 2, 3], True),
+    "shrunk": ((), [1, 2, 3], False),
+    "grown-stale": ((), [1, 2, 3, 4, 5], False),
+}
+
+
+@pytest.mark.parametrize("name", PLANS)
+def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp_path, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.chdir(recoveries)
+    plans, report = [], tmp_path / "r.json"
+    for command in (["validate", name], ["check", "restart", "--from", name]):
+        main([*command, "--json", str(report)])
+        plans.append(json.loads(report.read_text())["plan"])
+        rows = [row for row in capsys.readouterr().out.splitlines() if "r.json" not in row]
+        assert sum(-(-len(row) // 80) or 1 for row in rows) <= 24
+    assert plans[0] == plans[1]
+    steps = plans[0]["steps"] or plans[0]["choices"][0]["steps"]
+    assert (tuple(step["kind"] for step in steps[1:-2]), steps[-2]["servers"], bool(plans[0]["doubts"])) == PLANS[name]
+
+
+@pytest.mark.parametrize(
+    ("name", "status", "kind"),
+    [
+        ("nolog-all-after", "inconclusive", "FIND_TRANSACTION_LOGS"),
+        ("nolog-two-after", "inconclusive", "FIND_TRANSACTION_LOGS"),
+        ("moved-all", "inconclusive", "KEEP_STOPPED"),
+        ("k8s-epoch", "outage", "MOVE_FILES_ASIDE"),
+    ],
+)
+def test_a_serving_ensemble_gets_no_plan(name, status, kind, recoveries):
+    outcome = validate(recoveries / name)
+    assert (outcome.status, outcome.advice.kind.name, outcome.advice.plan) == (status, kind, None)
+
+
+def test_snaps_and_purges_explain_missing_logs(tmp_path):
+    later = zxids(2, 3)
+    whole, synchronized = Server(ALL + later, 2), Server(ALL + later, 2, ALL[-1], later)
+    purged = Server(ALL + later, 2, later[1], later, files={"snapshot.0": None})
+    cases = {"a": [whole, synchronized, synchronized], "b": [purged] * 3, "c": [synchronized] * 3}
+    statuses = [validate(write_ensemble(tmp_path / name, servers)).status for name, servers in cases.items()]
+    assert statuses == ["healthy", "healthy", "inconclusive"]
+
+
+def tear(history, *, is_fatal=True, following=()):
+    """Return a server whose last record has a hole, or only its beginning."""
+    data = encode_log(history).rstrip(b"\0")
+    data = data[:-6] + (bytes(5) + b"B" if is_fatal else b"")
+    return Server(history, 1, files={"log.100000001": data + encode_log(following)[16:] * bool(following)})
+
+
+@pytest.mark.parametrize("is_fatal", [True, False])
+def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
+    servers = [Server(ALL[:-1], 1), tear(ALL, is_fatal=is_fatal), Server(ALL, 1)]
+    procedure = check(write_ensemble(tmp_path, servers)).plan.procedure
+    assert (procedure.source, procedure.loss.ranges, procedure.loss.torn) == (3, (), ())
+
+
+def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
+    damaged = tear(SOME, following=ALL[4:])
+    plan = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged])).plan
+    assert (list_doubts(plan), plan.choices) == ([("unseen commits", 2, 3)], ())
+    plan = check(write_ensemble(tmp_path / "one", [Server(ALL, 1), Server(ALL, 1), damaged])).plan
+    assert list_changes(plan.procedure) == [("set aside", 3), ("copy", 3)]
+
+
+NO_LOG = Server(ALL, 1, SOME[-1], [])
+STANDALONE = "dataDir=/data\ndataLogDir=/txn\n"
+
+
+@pytest.mark.parametrize(
+    ("servers", "config", "sids"),
+    [
+        ([NO_LOG], STANDALONE, (1,)),
+        ([Server(ALL, 1), NO_LOG, NO_LOG], None, (2, 3)),
+        ([Server(), Server(), Server(SOME[:2], 1), NO_LOG], format_config((1, 2, 3, 4), [4]), (4,)),
+    ],
+    ids=["standalone", "quorum", "observer"],
+)
+def test_missing_logs_leave_only_a_fallback(servers, config, sids, tmp_path):
+    plan = check(write_ensemble(tmp_path, servers, config)).plan
+    assert list_doubts(plan) == [("unseen commits", *sids)]
+    assert plan.choices[0].loss.after == max(each.snapshot_zxid or max(each.history, default=0) for each in servers)
+    assert validate(tmp_path, "3.8.0").advice.plan.doubts == plan.doubts
+
+
+def test_a_what_if_does_not_remove_a_doubt(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1), NO_LOG, NO_LOG])
+    result = check(folder, restore={2: folder / "s1", 3: folder / "s1"})
+    assert (result.verdict, list_doubts(result.plan)) == ("incomplete", [("unseen commits", 2, 3)])
+
+
+def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
+    other = write_ensemble(tmp_path / "b", [Server(ALL, 1, files={"log.100000001": encode_log(ALL, cxid=9)})])
+    plan = check(folder, restore={1: other}).plan
+    assert (plan.procedure, [choice.loss.is_other_history for choice in plan.choices]) == (None, [True, True])
+
+
+@pytest.mark.parametrize(
+    ("setting", "server"),
+    [
+        ("db.autocreate=false", Server()),
+        ("datadir.autocreate=false", Server()),
+        ("snapshot.trust.empty=true", Server(ALL, 1, files={"snapshot.0": None})),
+    ],
+)
+def test_a_setting_is_a_doubt_until_the_disk_is_replaced(setting, server, tmp_path):
+    config = format_config((1, 2, 3), extra=f"{setting}\n")
+    result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), server], config))
+    assert [(each.kind, each.detail) for each in result.restart.limitations] == [("unmodeled setting", setting)]
+    assert list_changes(result.plan.procedure) == [("set aside", 3), ("copy", 3)]
+
+
+def test_an_old_release_ignores_a_log_with_a_suffix(tmp_path):
+    fixed = Server(ALL, 1, files={"log.100000001": None, "log.100000001.fixed": encode_log(ALL)})
+    folder = write_ensemble(tmp_path, [Server(SOME, 1), fixed, fixed])
+    assert list_doubts(check(folder, release="3.5.10").plan) == [("unread folder", 2), ("unread folder", 3)]
+
+
+@pytest.mark.parametrize("fault", ["misplaced", "link"])
+def test_collect_warns_of_what_it_leaves_out(fault, tmp_path):
+    config = format_config((1, 2, 3), extra="dataLogDir=./txn\n").replace("/data", ".")
+    for home in write_ensemble(tmp_path / "hosts", [Server(ALL, 1)] * 3, config).iterdir():
+        (home / "txn/version-2").mkdir(parents=True)
+        (home / "version-2/log.100000001").rename(home / "txn/version-2/log.100000001")
+    if fault == "link":
+        (home / "txn/version-2/log.10000000a").symlink_to("missing")
+    else:
+        (home / "version-2/log.1").write_bytes(pack(">4siq", b"ZKLG", 2, 0))
+    for each in home.parent.iterdir():
+        command = ["sh", SCRIPT, "zoo.cfg", ".", tmp_path / "out"]
+        done = subprocess.run(command, cwd=each, check=True, capture_output=True, text=True)
+        assert ("left out" in done.stderr) == (each == home)
+    kind = "missing directory" if fault == "link" else "misplaced files"
+    assert list_doubts(check(tmp_path / "out").plan) == [(kind, int(home.name[1]))]
+
+
+@pytest.mark.parametrize(("stale", "verdict"), [((1,), "holds"), ((1, 2), "incomplete")])
+def test_older_dynamic_files_must_not_form_a_quorum(stale, verdict, tmp_path):
+    for home in write_ensemble(tmp_path, [Server(ALL, 1)] * 4, "dataDir=/data\ndynamicConfigFile=x\n").iterdir():
+        version, sids = (ALL[0], (1, 2, 3)) if int(home.name[1]) in stale else (ALL[1], (1, 2, 3, 4))
+        (home / f"zoo.cfg.dynamic.{version:x}").write_text(format_config(sids).partition("\n")[2])
+    assert check(tmp_path, transactions=0).verdict == verdict
+
+
+def test_a_retired_server_stays_stopped_but_its_data_counts(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(SOME, 1)] * 3 + [Server(ALL, 1)], format_config((1, 2, 3)))
+    assert list_doubts(check(folder).plan) == [("differing server lists",)]
+    procedure = check(folder, quorum=folder / "s1/zoo.cfg").plan.procedure
+    assert (procedure.source, procedure.steps[-2].servers) == (4, (1, 2, 3))
+
+
+def test_paths_are_quoted_redacted_and_never_guessed(tmp_path, capsys):
+    config = format_config((1, 2, 3)).replace("/data", "-secret $(dir)")
+    folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)], config)
+    main(["validate", str(folder)])
+    assert "mv './-secret $(dir)/version-2' './-secret $(dir)/version-2.old'" in capsys.readouterr().out
+    main(["validate", str(folder), "--redact", "--json", "-"])
+    assert "secret" not in (text := capsys.readouterr().out)
+    assert json.loads(text)["plan"]["steps"]
+    (folder / "s1/zoo.cfg").unlink()
+    (folder / "s2/zoo.cfg").unlink()
+    assert list_doubts(check(folder).plan) == [("unknown folders", 1)]
