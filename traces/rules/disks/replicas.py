@@ -1,6 +1,6 @@
 """Rebuilds the servers' data trees at a common zxid and compares them.
 
-The common zxid is the highest that a server has logged. A server that lags, or was copied earlier, is advanced with
+The common zxid is that of the best vote. A server that lags, or was copied earlier, is advanced with
 the others' logs, and its uncommitted tail is skipped, as in synchronization with DIFF and TRUNC. Going back instead is
 impossible: a snapshot cannot be undone, and a fuzzy one may reflect transactions that the copy of its server's log
 does not have yet. Applying uncommitted transactions is harmless, since all trees get the same ones.
@@ -16,10 +16,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from operator import attrgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.formats.disk import native
+from zabcheck.formats.disk import epoch_files, native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
@@ -120,8 +120,16 @@ class _Disk:
 
     snapshots: list[tuple[int, Source]]
     logs: list[Source]
+    current_epoch: int  # 0 if it is unknown
     runs: list[LogRun] = field(default_factory=list)
     links: list[Link] = field(default_factory=list)
+
+
+class _Vote(NamedTuple):
+    """The end of a server's history, ordered as in an election."""
+
+    epoch: int
+    zxid: int
 
 
 class _Comparator:
@@ -137,13 +145,17 @@ class _Comparator:
         # Python trees share memory, so they are built in turn.
         self._thread_count = choose_thread_count(chain(*disks.values())) if tree_class is NativeTree else 1
         self._disks = {
-            server: _Disk(sort_by_zxid(files, "snapshot"), [log for _, log in sort_by_zxid(files, "log")])
+            server: _Disk(
+                sort_by_zxid(files, "snapshot"),
+                [log for _, log in sort_by_zxid(files, "log")],
+                _read_current_epoch(files),
+            )
             for server, files in sorted(disks.items())
         }
         self._acl_table = acl_table
         # The servers that are neither rebuilt nor skipped yet.
         self._pending: dict[int, LoadedSnapshot] = {}
-        self._last_zxids: dict[int, int] = {}
+        self._votes: dict[int, _Vote] = {}
         self._epoch_links: dict[int, Link] = {}
         self._skipped: dict[int, SkipReason] = {}
         self._mismatches: list[DigestMismatch] = []
@@ -157,13 +169,13 @@ class _Comparator:
         self._load()
         groups = []
         while self._pending:
-            targets = sorted({self._last_zxids[server] for server in self._pending}, reverse=True)
-            target, plans = max(((zxid, self._plan(zxid)) for zxid in targets), key=lambda item: len(item[1]))
+            targets = sorted({self._votes[server] for server in self._pending}, reverse=True)
+            target, plans = max(((vote, self._plan(vote)) for vote in targets), key=lambda item: len(item[1]))
             if not plans:
                 self._skipped |= dict.fromkeys(self._pending, SkipReason.INCOMPLETE_LOG)
                 break
             if trees := self._rebuild(plans):
-                groups.append(self._compare_group(target, trees))
+                groups.append(self._compare_group(target.zxid, trees))
         # Groups are in order of size, and `max` returns the first of equals.
         result = max(groups, key=lambda group: group.difference_count > 0, default=ReplicaComparison())
         for group in groups:
@@ -186,6 +198,7 @@ class _Comparator:
         if from_empty or any(disk.snapshots for disk in self._disks.values()):
             map_in_threads(self._index_logs, servers, report_progress, self._thread_count)
         map_in_threads(self._load_newest_snapshot, servers, report_progress, self._thread_count)
+        has_epochs = all(disk.current_epoch for disk in self._disks.values() if disk.logs)
         for server, disk in self._disks.items():
             snapshot = self._pending.pop(server, None)
             if snapshot is None and server in from_empty:
@@ -200,7 +213,8 @@ class _Comparator:
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
                 )
             elif last_zxid := max([snapshot.start, *(run.last for run in disk.runs)]):
-                self._pending[server], self._last_zxids[server] = snapshot, last_zxid
+                epoch = max(get_epoch(last_zxid), disk.current_epoch * has_epochs)
+                self._pending[server], self._votes[server] = snapshot, _Vote(epoch, last_zxid)
                 self._skipped.pop(server, None)
             else:
                 self._skipped.setdefault(server, SkipReason.EMPTY)
@@ -239,14 +253,15 @@ class _Comparator:
         others = (run for other, disk in self._disks.items() if other != server for run in disk.runs)
         return [*self._disks[server].runs, *others]
 
-    def _plan(self, target: int) -> dict[int, ReplayPlan]:
+    def _plan(self, target: _Vote) -> dict[int, ReplayPlan]:
         """Return the plans of the pending servers that can be advanced to ``target``."""
         plans = {}
         for server, snapshot in self._pending.items():
-            # Deletions leave no zxid in a fuzzy snapshot, so stopping before the end of the server's log is unsound.
-            if self._last_zxids[server] <= target:
+            # Deletions leave no zxid in a fuzzy snapshot, so a replay must reach the end of the server's log, unless a
+            # later epoch omits that end.
+            if self._votes[server] <= target:
                 span, links = (snapshot.start, snapshot.end), self._disks[server].links
-                plan = plan_replay(span, target, links, self._epoch_links, self._list_runs(server))
+                plan = plan_replay(span, target.zxid, links, self._epoch_links, self._list_runs(server))
                 # A tree that is built only from the others' logs says nothing about the server.
                 if plan and (snapshot.start or plan.reads_any(self._disks[server].logs)):
                     plans[server] = plan
@@ -317,7 +332,7 @@ class _Comparator:
         )
 
     def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
-        last_zxid = self._last_zxids[rebuilt.server]
+        last_zxid = self._votes[rebuilt.server].zxid
         return Replica(
             rebuilt.server,
             Hex(last_zxid),
@@ -328,6 +343,14 @@ class _Comparator:
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,
         )
+
+
+def _read_current_epoch(files: Sequence[Source]) -> int:
+    with suppress(UnreadableError):  # the rules report damage
+        return next(
+            (epoch_files.read_long(file) for file in files if file.basename == epoch_files.CURRENT_EPOCH), 0
+        )
+    return 0
 
 
 def _make_reporter(on_progress: Callable[[str], None], step: str, unit: str) -> Callable[[int], None]:
