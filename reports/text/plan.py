@@ -81,7 +81,7 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
 
 def _describe_backup(step: Step, *, is_alone: bool) -> str:
     paths = [each.path for each in step.operations]
-    is_uniform = {*Counter(paths).values()} == {len(step.servers)}
+    is_uniform = {*Counter(paths).values()} == {len(step.servers)} and "." not in paths
     folders = format_paths([*dict.fromkeys(paths)]) if is_uniform else "dataDir and dataLogDir"
     relative = "; paths start at the working directory of ZooKeeper" * any(path[0] != "/" for path in paths)
     if is_alone:

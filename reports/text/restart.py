@@ -52,8 +52,10 @@ _DOUBTS = {
     ),
     DoubtKind.MISSING_DIRECTORY: (
         "the recording has no data directory of {servers}",
-        ("supply it (the restart guide shows how for a stopped pod), or run `zabcheck check restart` with "
-        "--wipe N for a lost disk, or --down N for a server that stays down"),
+        (
+            "supply it (the restart guide shows how for a stopped pod), or run `zabcheck check restart` with "
+            "--wipe N for a lost disk, or --down N for a server that stays down"
+        ),
     ),
     DoubtKind.DIFFERENT_DATA: ("the disks differ in {detail} ({servers})", _RESTORE),
     DoubtKind.NO_DATA: ("no data directory has a transaction", "supply each server's dataDir and dataLogDir"),

@@ -24,6 +24,8 @@ RUNS = {
     "check suggests": "check failover --servers 1 --transactions 0 --crashes 0 --engine interpreted",
     "check error": "check no-such-model",
     "check restart": "check restart --from lost-volume",
+    "check restart choice": "check restart --from lost-volume --wipe 3",
+    "check restart withheld": "check restart --from lost-volume --repair 3 --first 1,2",
     "check restart repaired": "check restart --from lost-volume --repair 3 --first 1,3",
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",
     "simulate": f"simulate {ZAB} --walks 1 --length 3 --engine interpreted",

@@ -547,7 +547,9 @@ CASES = {
 
 def test_all_advice_is_tested_or_read_only():
     # `test_recovery` tests the repairs of single files.
-    assert {*CASES.values(), AdviceKind.MOVE_FILES_ASIDE, AdviceKind.FOLLOW_PLAN} == set(AdviceKind) - READ_ONLY_ADVICE, (
+    assert {*CASES.values(), AdviceKind.MOVE_FILES_ASIDE, AdviceKind.FOLLOW_PLAN} == set(
+        AdviceKind
+    ) - READ_ONLY_ADVICE, (
         "advice that changes no server belongs in READ_ONLY_ADVICE; any other needs a case in CASES"
     )
 

@@ -70,7 +70,9 @@ def explain(
         is_from_logs = outcome.incident is not None and outcome.incident.as_of_source is EvidenceSource.LOGS
         unfit = find_unfit_servers(outcome, recording, validator.final_disks)
         has_data = any(disk.last_zxid for disk in validator.final_disks.values())
-        lacks_quorum = has_data and not validator.members.is_quorum(frozenset(validator.members.voters) - unfit)
+        lacks_quorum = has_data and not validator.members.is_quorum(
+            frozenset(validator.members.voters) - unfit
+        )
         facts.is_serving = outcome.is_serving and not (is_from_logs and (has_empty_voter or lacks_quorum))
         if configs := validator.members.config_history:
             facts.removed = (

@@ -122,7 +122,8 @@ class _Planner:
 
     def _is_about_missing_logs(self, doubt: Doubt) -> bool:
         return doubt.kind is DoubtKind.UNSEEN_COMMITS and all(
-            any(disk.server == sid and disk.lacks_logs for disk in self._ensemble.supplied) for sid in doubt.servers
+            any(disk.server == sid and disk.lacks_logs for disk in self._ensemble.supplied)
+            for sid in doubt.servers
         )
 
     def _find_lacking(self, disk: Disk) -> set[Txn]:
@@ -157,7 +158,9 @@ class _Planner:
         return sources
 
     def _conflict(self, one: Disk, other: Disk) -> bool:
-        return self._ensemble.are_in_conflict(self._ensemble.supplied) and self._ensemble.are_in_conflict([one, other])
+        return self._ensemble.are_in_conflict(self._ensemble.supplied) and self._ensemble.are_in_conflict(
+            [one, other]
+        )
 
     def _list_copies(self, source: Disk) -> Iterator[dict[int, Disk]]:
         """Yield the disks after ``source`` has replaced the unsound ones, then all that differ from it, then all."""
@@ -203,9 +206,7 @@ class _Planner:
         doubts = {doubt.kind for doubt in result.limitations}
         rivals: Sequence[Disk] = ()
         if DoubtKind.REPLACED_HISTORY in doubts:
-            rivals = [
-                disk for disk in self._ensemble.supplied if self._conflict(kept, disk)
-            ]
+            rivals = [disk for disk in self._ensemble.supplied if self._conflict(kept, disk)]
         relatives = [disk for disk in self._ensemble.supplied if disk not in rivals]
         found = chain(
             list_changed_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()

@@ -150,7 +150,9 @@ class StoppedEnsemble:
         yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
         members = self.recording.list_members()
         unused = [
-            sid for sid, disk in self.found.items() if disk.files and not (sid in members and disks[sid].is_as_found)
+            sid
+            for sid, disk in self.found.items()
+            if disk.files and not (sid in members and disks[sid].is_as_found)
         ]
         if unused and self.are_in_conflict(self.supplied):
             yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))

@@ -86,7 +86,9 @@ def assert_plan_keeps_everything(root, plan):
     """Carry out the steps. The winner of each quorum has all that any disk had, unless the plan names it."""
     homes = {int(home.name[1:]): home for home in root.glob("s?")}
     known = set().union(*(read_zxids(home / "version-2") for home in homes.values()))
-    named = {z for each in plan["loss"]["ranges"] for z in range(int(each["first"], 16), int(each["last"], 16) + 1)}
+    named = {
+        z for each in plan["loss"]["ranges"] for z in range(int(each["first"], 16), int(each["last"], 16) + 1)
+    }
     for step in plan["steps"]:
         change_files(step, homes)
     assert set().union(*(read_zxids(home / "version-2") for home in homes.values())) >= known - named
@@ -177,7 +179,11 @@ def test_the_only_copy_is_repaired_before_it_is_copied(ensembles, tmp_path, caps
     (root / "s3/version-2/acceptedEpoch").write_text("unreadable")
     (root / "s3/version-2/currentEpoch").write_text("unreadable")
     steps = run(root, capsys)[2]["plan"]["steps"][1:-2]
-    assert [(step["kind"], step["servers"]) for step in steps] == [("move files", [3]), ("set aside", [1, 2]), ("copy", [1, 2])]
+    assert [(step["kind"], step["servers"]) for step in steps] == [
+        ("move files", [3]),
+        ("set aside", [1, 2]),
+        ("copy", [1, 2]),
+    ]
 
 
 def test_equal_zxids_with_different_data_leave_the_choice_to_the_operator(ensembles):
@@ -186,14 +192,18 @@ def test_equal_zxids_with_different_data_leave_the_choice_to_the_operator(ensemb
     assert all(choice.loss.paths for choice in advice.plan.choices)
 
 
-def test_a_wiped_server_that_has_run_once_is_not_started_without_the_missing_disk(ensembles, tmp_path, capsys):
+def test_a_wiped_server_that_has_run_once_is_not_started_without_the_missing_disk(
+    ensembles, tmp_path, capsys
+):
     root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
     (root / "s2/version-2").mkdir(exist_ok=True)
     shutil.copy(root / "s1/version-2/snapshot.0", root / "s2/version-2")
     shutil.rmtree(root / "s3")
     *_, document = run(root, capsys)
     assert (document["action"]["changes_server"], document["plan"]["steps"]) == (False, [])
-    assert [(each["kind"], each["servers"]) for each in document["plan"]["doubts"]] == [("missing directory", [3])]
+    assert [(each["kind"], each["servers"]) for each in document["plan"]["doubts"]] == [
+        ("missing directory", [3])
+    ]
 
 
 def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tmp_path):

@@ -1,12 +1,9 @@
 """The layout of a recording does not change the plan. If it hides a file, the plan is withheld with the cause."""
 
 import shutil
-import tempfile
-from pathlib import Path
 from random import Random
 
-from hypothesis import given, settings
-from hypothesis import strategies as st
+import pytest
 
 from tests.traces.restart.ensembles import Server, format_config, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME, check
@@ -39,34 +36,39 @@ def arrange(source, root, layout):
             shutil.copy(file, folder)
 
 
-@settings(max_examples=30, deadline=None)
-@given(
-    st.sampled_from(LAYOUTS),
-    st.sampled_from([None, "outside", "broken"]),
-    st.sampled_from([None, "gztar", "zip"]),
-    st.integers(0, 99),
-)
-def test_the_layout_does_not_change_the_plan(layout, link, archive, seed):
-    with tempfile.TemporaryDirectory() as scratch:
-        source, root = write_ensemble(Path(scratch, "source"), SERVERS, CONFIG), Path(scratch, "recording")
-        arrange(source, root, layout)
-        if link and archive != "zip":  # shutil writes no link to a zip file
-            moved = Random(seed).choice(sorted(path for path in root.rglob("*") if "version-2" in path.parts))
-            target = moved.rename(Path(scratch, "elsewhere"))
-            moved.symlink_to(target if link == "outside" else target.with_name("missing"))
-        plan = request_plan(shutil.make_archive(str(root), archive, root) if archive else root)
-        if archive != "zip" and (link == "broken" or (link and archive)):
-            assert (plan["steps"], plan["choices"], plan["doubts"][0]["kind"]) == ([], [], "unreadable input")
-            assert moved.name in plan["doubts"][0]["detail"]
-        else:
-            assert plan == request_plan(source)
-            assert plan["steps"][2]["source"] == 3
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    """The disks in the layout of `collect`, and their plan."""
+    folder = write_ensemble(tmp_path_factory.mktemp("layouts"), SERVERS, CONFIG)
+    return folder, request_plan(folder)
+
+
+@pytest.mark.parametrize("seed", range(24))
+def test_the_layout_does_not_change_the_plan(seed, source, tmp_path):
+    rng, (folder, expected) = Random(seed), source
+    arrange(folder, root := tmp_path / "recording", LAYOUTS[seed % len(LAYOUTS)])
+    link = rng.choice([None, "outside", "broken"])
+    archive = rng.choice(
+        [None, "gztar"] if link else [None, "gztar", "zip"]
+    )  # shutil writes no link to a zip file
+    if link:
+        moved = rng.choice(sorted(path for path in root.rglob("*") if "version-2" in path.parts))
+        target = moved.rename(tmp_path / "elsewhere")
+        moved.symlink_to(target if link == "outside" else tmp_path / "missing")
+    plan = request_plan(shutil.make_archive(str(root), archive, root) if archive else root)
+    if link == "broken" or (link and archive):
+        assert (plan["steps"], plan["choices"], plan["doubts"][0]["kind"]) == ([], [], "unreadable input")
+        assert moved.name in plan["doubts"][0]["detail"]
+    else:
+        assert (plan, plan["steps"][2]["source"]) == (expected, 3)
 
 
 def test_the_logs_of_a_backup_are_not_a_data_log_dir(tmp_path):
     source = write_ensemble(tmp_path / "source", [Server(ALL, 1, SOME[-1])] * 3, CONFIG)
     arrange(source, root := tmp_path / "recording", LAYOUTS[2])
     for sid in (1, 2):
-        shutil.copytree(root / f"zk-{sid}", root / f"zk-{sid}/backup", ignore=shutil.ignore_patterns("myid", "*.cfg"))
+        shutil.copytree(
+            root / f"zk-{sid}", root / f"zk-{sid}/backup", ignore=shutil.ignore_patterns("myid", "*.cfg")
+        )
         shutil.rmtree(root / f"zk-{sid}/wal")
     assert [doubt["kind"] for doubt in request_plan(root)["doubts"]] == ["unseen commits"]

@@ -50,7 +50,11 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
         assert sum(-(-len(row) // 80) or 1 for row in rows) <= 24
     assert plans[0] == plans[1]
     steps = plans[0]["steps"] or plans[0]["choices"][0]["steps"]
-    assert (tuple(step["kind"] for step in steps[1:-2]), steps[-2]["servers"], bool(plans[0]["doubts"])) == PLANS[name]
+    assert (
+        tuple(step["kind"] for step in steps[1:-2]),
+        steps[-2]["servers"],
+        bool(plans[0]["doubts"]),
+    ) == PLANS[name]
 
 
 @pytest.mark.parametrize(
@@ -114,7 +118,9 @@ STANDALONE = "dataDir=/data\ndataLogDir=/txn\n"
 def test_missing_logs_leave_only_a_fallback(servers, config, sids, tmp_path):
     plan = check(write_ensemble(tmp_path, servers, config)).plan
     assert list_doubts(plan) == [("unseen commits", *sids)]
-    assert plan.choices[0].loss.after == max(each.snapshot_zxid or max(each.history, default=0) for each in servers)
+    assert plan.choices[0].loss.after == max(
+        each.snapshot_zxid or max(each.history, default=0) for each in servers
+    )
     assert validate(tmp_path, "3.8.0").advice.plan.doubts == plan.doubts
 
 
@@ -142,7 +148,9 @@ def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
 def test_a_setting_is_a_doubt_until_the_disk_is_replaced(setting, server, tmp_path):
     config = format_config((1, 2, 3), extra=f"{setting}\n")
     result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), server], config))
-    assert [(each.kind, each.detail) for each in result.restart.limitations] == [("unmodeled setting", setting)]
+    assert [(each.kind, each.detail) for each in result.restart.limitations] == [
+        ("unmodeled setting", setting)
+    ]
     assert list_changes(result.plan.procedure) == [("set aside", 3), ("copy", 3)]
 
 
@@ -172,7 +180,9 @@ def test_collect_warns_of_what_it_leaves_out(fault, tmp_path):
 
 @pytest.mark.parametrize(("stale", "verdict"), [((1,), "holds"), ((1, 2), "incomplete")])
 def test_older_dynamic_files_must_not_form_a_quorum(stale, verdict, tmp_path):
-    for home in write_ensemble(tmp_path, [Server(ALL, 1)] * 4, "dataDir=/data\ndynamicConfigFile=x\n").iterdir():
+    for home in write_ensemble(
+        tmp_path, [Server(ALL, 1)] * 4, "dataDir=/data\ndynamicConfigFile=x\n"
+    ).iterdir():
         version, sids = (ALL[0], (1, 2, 3)) if int(home.name[1]) in stale else (ALL[1], (1, 2, 3, 4))
         (home / f"zoo.cfg.dynamic.{version:x}").write_text(format_config(sids).partition("\n")[2])
     assert check(tmp_path, transactions=0).verdict == verdict

@@ -258,11 +258,16 @@ def test_a_long_record_and_a_needed_empty_voter_are_assumptions(tmp_path):
 
 def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
     def list_steps(name, **scope):
-        return [(step.kind, step.servers) for step in check(ensembles / name, **scope).plan.procedure.steps[1:-1]]
+        return [
+            (step.kind, step.servers) for step in check(ensembles / name, **scope).plan.procedure.steps[1:-1]
+        ]
 
     assert list_steps("lagging", wipe=1) == [("set aside", (1,)), ("start", (1, 2, 3))]
     assert list_steps("lagging", down=1) == [("start", (2, 3))]
-    assert list_steps("lagging", restore={1: ensembles / "backup-epoch-1"})[:2] == [("set aside", (1,)), ("restore", (1,))]
+    assert list_steps("lagging", restore={1: ensembles / "backup-epoch-1"})[:2] == [
+        ("set aside", (1,)),
+        ("restore", (1,)),
+    ]
     assert list_steps("one-wiped", first="1,3") == [("start", (1, 3)), ("start", (2,))]
     plan = check(ensembles / "one-wiped", wipe=3).plan
     assert (plan.procedure, [choice.loss.path_count for choice in plan.choices]) == (None, [20])
