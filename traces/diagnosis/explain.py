@@ -81,6 +81,9 @@ def explain(
                 - configs.configurations[-1].sids
             )
         facts.removed |= frozenset(recording.removed_servers)
+        # The search models one configuration, and stops every server.
+        may_search = not (is_live or facts.is_serving or facts.pending)
+        facts.needs_plan = may_search and needs_plan(outcome, recording, validator.final_disks)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,
@@ -99,10 +102,7 @@ def explain(
             outcome = add_lost_transactions(outcome, recording)
             outcome = add_root_cause(outcome, recording)
         facts.reset = find_safe_reset(outcome, recording)
-        # The search models one configuration, and stops every server.
-        may_search = not (is_live or facts.is_serving or facts.pending)
-        if may_search and needs_plan(outcome, recording, validator.final_disks):
-            facts.needs_plan = True
+        if facts.needs_plan:
             facts.plan = build_plan(outcome, recording)
             outcome = replace(outcome, restart=facts.plan.restart)
         facts.repair = find_safe_repair(outcome, recording.members)

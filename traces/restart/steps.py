@@ -91,7 +91,7 @@ class StepWriter:
             yield Operation(disk.server, self.format_path(folder), self.format_path(folder.parent), names)
 
     def _set_aside(self, sid: int) -> Iterator[Operation]:
-        names = self._group_by_folder(sid, (file.basename for file in self._ensemble.found[sid].files))
+        names = self._group_by_folder(sid, sorted(file.basename for file in self._ensemble.found[sid].files))
         for parent in dict.fromkeys(self._require_folders(sid)):
             path, target = (self.format_path(parent / name) for name in (DATA_FOLDER, SET_ASIDE_NAME))
             yield Operation(sid, path, target, names[parent / DATA_FOLDER])
@@ -99,7 +99,7 @@ class StepWriter:
     def _copy(self, disk: Disk, source: int | None) -> Iterator[Operation]:
         """Yield the copies of a disk's files to its server, from the server ``source`` or else from where they are."""
         groups: dict[tuple[PurePosixPath, PurePosixPath], list[str]] = defaultdict(list)
-        for file in sorted(disk.files, key=lambda file: file.basename.startswith("log.")):
+        for file in sorted(disk.files, key=lambda file: (file.basename.startswith("log."), file.basename)):
             path = PurePosixPath(file.name)
             folder = path.parent if source is None else self._require_folders(source).locate(path.name)
             groups[folder, self._require_folders(disk.server).locate(path.name)].append(path.name)

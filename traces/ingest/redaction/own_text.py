@@ -26,7 +26,7 @@ MESSAGE_SOURCES = (
     *("traces/step_matching/*.py", "cli/*.py", "cli/validation/*.py", "cli/checking/explore.py"),
     *("argument_types.py", "format_versions.py", "option_parsing.py", "checker/suggestions.py"),
     *("model/zookeeper/catalog/versions.py", "implementation/tracing/*.py"),
-    *("reports/files/*.py", "reports/file_kind.py", "api.py"),
+    *("reports/files/*.py", "reports/file_kind.py", "api.py", "traces/restart/setup.py"),
 )
 # The reference server writes its reasons directly to events.
 REFERENCE_SERVER_SOURCES = ("implementation/quorum/*.py", "implementation/wire/*.py")
