@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from functools import cache
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
-from zabcheck.traces.results.replicas import ReplicaComparison
+from zabcheck.traces.restart.losses import may_precede
+from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 from zabcheck.traces.rules.disks.replicas import compare_replicas
 
@@ -43,6 +45,7 @@ class TreeComparer:
 
     def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
+        self._may_precede = cache(may_precede)
         self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
 
     @staticmethod
@@ -67,14 +70,25 @@ class TreeComparer:
         result = self._results[names] = compare_replicas(files) if files else ReplicaComparison()
         return result
 
-
-def check_trees(trees: ReplicaComparison) -> Iterator[Doubt]:
-    """Yield a doubt unless the comparison has finished without a difference."""
-    if trees.is_diverged:
-        servers = {each.server for each in trees.replicas} | {each.server for each in trees.digest_mismatches}
-        yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted(servers)), f"the tree at {trees.zxid}")
-    elif trees.unfinished:
-        yield Doubt(DoubtKind.UNFINISHED, detail=trees.unfinished)
+    def check(self, disks: Sequence[Disk]) -> Iterator[Doubt]:
+        """Yield a doubt unless the comparison finishes without a difference, and the skipped disks fit the newest."""
+        trees = self.compare(disks)
+        if trees.is_diverged:
+            servers = {each.server for each in trees.replicas} | {
+                each.server for each in trees.digest_mismatches
+            }
+            yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted(servers)), f"the tree at {trees.zxid}")
+        elif trees.unfinished:
+            yield Doubt(DoubtKind.UNFINISHED, detail=trees.unfinished)
+        elif any(each.reason is not SkipReason.EMPTY for each in trees.skipped):
+            repaired = (disk.repaired or disk for disk in disks)
+            whole = {id(disk.files): disk for disk in repaired if disk.is_sound or disk.recovery.faults}
+            ordered = sorted(whole.values(), key=lambda disk: disk.covered_or_logged_zxid)
+            for older, newer in product(ordered[:-1], ordered[-1:]):
+                # A fuzzy snapshot may lack a znode that was deleted after the other disk's last zxid.
+                if older.snapshot_end <= newer.last_zxid and not self._may_precede(older, newer):
+                    detail = f"the znodes created up to {older.covered_or_logged_zxid:#x}"
+                    yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted({older.server, newer.server})), detail)
 
 
 def list_limitations(

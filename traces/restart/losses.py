@@ -1,4 +1,4 @@
-"""Finds the znodes that a plan gives up, by reading the disks that still have them."""
+"""Reads the znodes of single disks, to find those that a plan gives up."""
 
 from __future__ import annotations
 
@@ -70,6 +70,21 @@ def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> It
 
 def _count_records(segments: Iterable[LogSegment]) -> int:
     return sum(each.last - each.first + 1 for each in segments)
+
+
+def may_precede(older: Disk, newer: Disk) -> bool:
+    """Return whether the trees support that one history continues the other, for disks that no log links.
+
+    Each znode of the newer disk that was created by the older one's last zxid must be on both, and there must be one.
+    """
+
+    def list_creations(disk: Disk) -> set[tuple[str, int, int]]:
+        stats = ((path, unpack_node(node).stat) for path, node in build_tree(disk, AclTable()).items())
+        return {(path, stat.czxid, stat.ctime) for path, stat in stats if 0 < stat.czxid <= last}
+
+    last = older.covered_or_logged_zxid
+    own, surviving = list_creations(older), list_creations(newer)
+    return surviving <= own and bool(surviving or not own)
 
 
 def list_other_znodes(kept: Disk, others: Iterable[Disk]) -> Iterator[str]:

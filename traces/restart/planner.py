@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 MAX_PATHS = 10_000
 # ``srvr`` also counts ``/zookeeper/config``, and the root twice.
 UNSTORED_NODES = 2
-# The doubts that a copy may remove, or that a choice may accept. All others withhold the plan at once.
+# The doubts that a copy may remove, or that a choice may accept. They ask nothing of the operator until that fails.
 DISK_DOUBTS = (
     DoubtKind.CANNOT_START,
     DoubtKind.FAULTY_START,
@@ -42,7 +42,6 @@ DISK_DOUBTS = (
     DoubtKind.UNMODELED_SETTING,
     DoubtKind.DIFFERENT_DATA,
     DoubtKind.REPLACED_HISTORY,
-    DoubtKind.UNSEEN_COMMITS,
 )
 
 
@@ -90,7 +89,9 @@ class _Planner:
         if self._is_safe(restart):
             return replace(plan, procedure=self._build_procedure(self._disks, None, restart))
         doubts = restart.limitations
-        if self._ensemble.first or any(doubt.kind not in DISK_DOUBTS for doubt in doubts):
+        if any(doubt.kind not in (*DISK_DOUBTS, DoubtKind.UNSEEN_COMMITS) for doubt in doubts):
+            return replace(plan, doubts=tuple(doubt for doubt in doubts if doubt.kind not in DISK_DOUBTS))
+        if self._ensemble.first:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
         choices, unseen = [], ()
         for source in self._list_sources():

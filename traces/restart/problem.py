@@ -15,7 +15,7 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
-from zabcheck.traces.restart.doubts import TreeComparer, check_trees, compare_logs, list_limitations
+from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.folders import Settings
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
@@ -82,8 +82,8 @@ class StoppedEnsemble:
 
     def are_in_conflict(self, disks: Sequence[Disk]) -> bool:
         """Return whether equal zxids may have different data, other than through known damage."""
-        whole = (disk for disk in disks if not (disk.recovery.damage or disk.recovery.lacks_transactions))
-        return any(compare_logs(disks)) or any(check_trees(self._trees.compare(whole)))
+        whole = [disk for disk in disks if not (disk.recovery.damage or disk.recovery.lacks_transactions)]
+        return any(compare_logs(disks)) or any(self._trees.check(whole))
 
     def build_problem(self, disks: Mapping[int, Disk]) -> RestartProblem:
         """Return the problem in which the servers start on ``disks``."""
@@ -140,9 +140,7 @@ class StoppedEnsemble:
             )
         # The disk of a member that stays down counts too, because that server may return.
         returning = [disks[sid] for sid in self.recording.list_members()]
-        conflict = next(compare_logs(returning), None) or next(
-            check_trees(self._trees.compare(starting)), None
-        )
+        conflict = next(compare_logs(returning), None) or next(self._trees.check(starting), None)
         return (conflict,) if conflict else ()
 
     def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:

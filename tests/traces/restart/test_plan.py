@@ -7,6 +7,7 @@ from struct import pack
 
 import pytest
 
+from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck import validate
@@ -128,6 +129,21 @@ def test_a_what_if_does_not_remove_a_doubt(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), NO_LOG, NO_LOG])
     result = check(folder, restore={2: folder / "s1", 3: folder / "s1"})
     assert (result.verdict, list_doubts(result.plan)) == ("incomplete", [("unseen commits", 2, 3)])
+
+
+@pytest.mark.parametrize(("first", "is_choice"), [("/a", False), ("/other", True)])
+def test_znodes_tell_two_histories_apart_if_no_log_links_them(first, is_choice, tmp_path):
+    folder = write_ensemble(tmp_path, [Server()] * 3)
+    for sid, paths in ((1, [first, "/b"]), (3, ["/a", "/b", "/c", "/d", "/e"])):
+        leader = Leader()
+        created = [leader.commit(leader.create(path)) for path in paths]
+        leader.write_snapshot(folder / f"s{sid}", created[-2])
+        leader.write_log(folder / f"s{sid}", created[-1:])
+    plan = check(folder).plan
+    assert (plan.procedure is None, [choice.loss.paths for choice in plan.choices[:1]]) == (
+        is_choice,
+        [(first,)] * is_choice,
+    )
 
 
 def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
