@@ -64,7 +64,9 @@ def choose_layout(layouts: Iterable[Summary]) -> Summary:
 
 def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
     """Return the value of the key ``plan``."""
-    return plan and {
+    if plan is None:
+        return None
+    return {
         **(_serialize_procedure(plan.procedure) if plan.procedure else {"steps": [], "loss": None}),
         "choices": [{"source": each.source, **_serialize_procedure(each)} for each in plan.choices],
         "doubts": [serialize(doubt, json_keys.DOUBT) for doubt in plan.doubts],

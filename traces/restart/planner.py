@@ -93,7 +93,8 @@ class _Planner:
             return replace(plan, doubts=tuple(doubt for doubt in doubts if doubt.kind not in DISK_DOUBTS))
         if self._ensemble.first:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        choices, unseen = [], ()
+        choices: list[Procedure] = []
+        unseen: tuple[Doubt, ...] = ()
         for source in self._list_sources():
             for disks in self._list_copies(source):
                 result = self._search(self._ensemble.build_problem(disks))
@@ -191,11 +192,12 @@ class _Planner:
         self, disks: Mapping[int, Disk], source: Disk | None, result: RestartResult
     ) -> Procedure:
         kept = source or disks[result.orders[0].leaders[0]]
+        sid = source.server if source else None
         znode_count = len(build_tree(kept, AclTable())) + UNSTORED_NODES
-        steps = tuple(self._writer.list_steps(disks, source and source.server, znode_count))
+        steps = tuple(self._writer.list_steps(disks, sid, znode_count))
         uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
         loss = self._describe_loss(kept, result)
-        return Procedure(steps, loss, source and source.server, replace(result, uncompared=uncompared))
+        return Procedure(steps, loss, sid, replace(result, uncompared=uncompared))
 
     def _describe_loss(self, kept: Disk, result: RestartResult) -> Loss:
         dropped = {each for order in result.orders for each in order.dropped}
