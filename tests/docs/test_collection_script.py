@@ -268,7 +268,6 @@ def test_leaves_out_a_data_directory_that_is_never_whole(tmp_path, action, reaso
     assert first.endswith(reason)
     assert last.endswith("warning: the data directory is left out")
     assert sorted(path.name for path in (tmp_path / "out").rglob("*")) == [
-        "myid",
         "s2",
         "zoo.cfg",
         "zookeeper.log",
