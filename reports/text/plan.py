@@ -131,9 +131,9 @@ def describe_loss(loss: Loss) -> str:
         holders = format_servers(sorted({sid for each in loss.ranges for sid in each.holders}))
         text = f"{count} of {holders} ({format_ranges(loss.ranges)}), which changed {paths or 'no znode'}"
         if not any(each.may_be_committed for each in loss.ranges):
-            text += "; they were not committed unless a disk was restored"
+            text += " (not committed, unless a disk was restored)"
         parts.append(
-            text + f"; to keep them, start {format_servers(loss.avoided_by)} first" * bool(loss.avoided_by)
+            text + f"; to avoid that, start {format_servers(loss.avoided_by)} first" * bool(loss.avoided_by)
         )
     if loss.torn:
         parts.append("the torn record, which no disk has intact, and which may have been acknowledged")

@@ -85,7 +85,7 @@ def test_a_record_that_all_servers_reject_needs_a_larger_buffer_on_every_server(
     action = run(DATA / "operators/large-close-session.tar.gz", capsys)
     assert "raise -Djute.maxbuffer to one value above 2408048 on every server" in action["text"]
     # Server 3 has a transaction that the last epoch omits.
-    assert action["text"].startswith("back up all data directories")
+    assert action["text"].startswith("stop all servers, keep them stopped, and back up")
 
 
 @pytest.mark.parametrize(
