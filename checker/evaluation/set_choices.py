@@ -12,11 +12,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
-from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, _contains, list_candidates, require
+from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require
 from zabcheck.checker.evaluation.branch_selection import BranchSelector
 from zabcheck.checker.evaluation.conjunct_images import NoImageError, OptionLabeler
 from zabcheck.checker.evaluation.set_members import (
     MemberQuery,
+    contains_exactly,
     filter_bucket,
     has_members,
     is_partitioned_set,
@@ -100,7 +101,7 @@ class StepSelector(BranchSelector, SelectingContext):
             members = self._read_bucket(query, part, filter_bucket, False)
         elif members := self._read_bucket(query, part, list_bucket_images, self._id_sets):
             members = (self._take_option(members),)
-            if not query.cell._accessor_.project_part(part, _contains, members):
+            if not query.cell._accessor_.project_part(part, contains_exactly, members):
                 self._abandon()
         if not members and (
             part != query.parts[0] or any(query.project(p, has_members) for p in query.parts)

@@ -16,7 +16,7 @@ from zlib import crc32
 from zabcheck.checker.dsl.class_keys import find_classes, list_kind_keys
 from zabcheck.checker.dsl.primitives import SetOf, _filter_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
-from zabcheck.checker.dsl.values import Exact, Id, encode_canonical, permute
+from zabcheck.checker.dsl.values import Exact, Id, encode_canonical, is_same_value, permute
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -101,13 +101,27 @@ def list_bucket_images(
     id_sets: IdSets,
     bucket: int,
 ) -> frozenset[Any]:
-    """Return all images of the members in one bucket. Unlike those members, they are the same in most states."""
+    """Return all images of the members in one bucket. Unlike those members, they are the same in most states.
+
+    If two different images compare equal, no set can hold both, so the result is just the members.
+    """
     members = filter_bucket(items, class_keys, having, True, bucket)
-    return frozenset().union(*(_list_images(Exact((member,)), id_sets) for member in members))
+    distinct = frozenset().union(*(_list_images(Exact((member,)), id_sets) for member in members))
+    images = frozenset(image[0] for image in distinct)
+    return images if len(images) == len(distinct) else members
 
 
 @lru_cache(4096)
-def _list_images(member: Exact, id_sets: IdSets) -> frozenset[Any]:
+def _list_images(member: Exact, id_sets: IdSets) -> frozenset[Exact]:
     ids = list(chain.from_iterable(id_sets))
     orders = map(chain.from_iterable, product(*map(permutations, id_sets)))
-    return frozenset(permute(member[0], dict(zip(ids, order, strict=True))) for order in orders)
+    return frozenset(Exact((permute(member[0], dict(zip(ids, order, strict=True))),)) for order in orders)
+
+
+def contains_exactly(items: frozenset[Any], item: Any) -> bool:
+    """Return whether the set has this value, rather than another one that compares equal."""
+    return item in items and any(is_same_value(member, item) for member in items if member == item)
+
+
+# Their arguments come from the engine, so one that equals a member is no mistake of the model.
+ENGINE_VIEWS = frozenset((has_members, filter_bucket, list_bucket_images, contains_exactly))

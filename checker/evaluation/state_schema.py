@@ -38,6 +38,7 @@ from zabcheck.checker.evaluation.dict_proxies import (
 from zabcheck.checker.evaluation.ignored_fields import IgnoringAccessor
 from zabcheck.checker.evaluation.order_probe import OrderProbe
 from zabcheck.checker.evaluation.replacements import suggest_replacement
+from zabcheck.checker.evaluation.set_members import ENGINE_VIEWS
 from zabcheck.checker.evaluation.sharing import SHARED_OBJECTS, Sharing, find_groups
 from zabcheck.checker.evaluation.sharing_probe import SharingProbe
 from zabcheck.checker.evaluation.state_proxies import (
@@ -371,7 +372,7 @@ class StateSchema:
         self, function: Callable[..., Any], value: Any, args: tuple[Any, ...], where: str = ""
     ) -> Any:
         """Return ``function(value, *args)``; reject an argument that equals a set member of a different type."""
-        if isinstance(value, frozenset):
+        if isinstance(value, frozenset) and function not in ENGINE_VIEWS:
             for argument in args:
                 if argument in value and not is_same_value(
                     held := next(m for m in value if m == argument), argument, compared_only=True

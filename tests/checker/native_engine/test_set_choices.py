@@ -1,12 +1,14 @@
 """A step that chooses from a set runs once per member, and one that reads all of a growing set gets a note."""
 
 from dataclasses import dataclass, field
+from enum import IntEnum
 from itertools import count
+from typing import NamedTuple
 
 import pytest
 
-from tests.checker.agreement import agree, native, needs_core
-from tests.checker.random_set_choices import compare_engines
+from tests.checker.agreement import agree, interpreted, native, needs_core
+from tests.checker.random_set_choices import compare_engines, summarize
 from zabcheck.checker import ContractError, Id, Limits, Model, SetOf, check, choose, require
 from zabcheck.reports.json import serialize_check_result
 
@@ -62,6 +64,65 @@ def test_runs_of_a_step_do_not_grow_with_the_values_of_the_set(symmetry):
     assert (result.symmetric_states or result.distinct_states, result.notes) == (4096, ())
     # Without the split, there are 24,576: one for each member of each value.
     assert next(runs) < 1000
+
+
+class Request(NamedTuple):
+    node: Id
+
+
+class Reply(NamedTuple):
+    node: Id
+
+
+class Level(IntEnum):
+    LOW = 0
+    HIGH = 1
+
+
+@dataclass(frozen=True)
+class Tagged:
+    node: object
+    tag: object = field(compare=False)
+
+
+# The members for a leader and another node. Each equals an argument of the engine, or an image of the other member.
+LOOKALIKES = {
+    "integers": lambda _leader, _other: range(3),
+    "enum": lambda _leader, _other: Level,
+    "named tuples": lambda leader, other: (Request(leader), Reply(other)),
+    "one and true": lambda leader, other: ((leader, 1), (other, True)),
+    "uncompared field": lambda leader, other: (Tagged(leader, 1), Tagged(other, 2)),
+    "uncompared id": lambda leader, other: (Tagged(1, leader), Tagged(2, other)),
+}
+
+
+@dataclass
+class Mailbox:
+    network: SetOf = field(default_factory=SetOf)
+    leader: Id | None = None
+    received: tuple = ()
+
+
+@pytest.mark.parametrize("name", LOOKALIKES)
+def test_members_that_compare_equal_to_other_values_are_chosen_as_they_are(name):
+    model = Model("lookalikes", "receives each member", Scope)
+    model.identities(lambda _: NODES)
+    model.initial(lambda _: Mailbox())
+
+    @model.transition(over=lambda _: [(a, b) for a in NODES for b in NODES if a != b])
+    def start(s, leader, other):
+        require(s.leader is None)
+        s.leader = leader
+        s.network.update(LOOKALIKES[name](leader, other))
+
+    @model.transition()
+    def read(s):
+        s.received = (choose(s.network),)
+
+    expected = summarize(interpreted(model, Scope()))
+    assert expected["states"] >= 1 + 3 + 3 * 2  # the start, each leader, and each of its messages
+    for symmetry in (False, True):
+        assert summarize(native(model, Scope(), symmetry=symmetry)) == expected
 
 
 def test_property_may_have_the_name_of_a_split_step():
