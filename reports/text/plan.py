@@ -64,8 +64,8 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
             return StepText(_describe_backup(step, is_alone=is_alone))
         if step.kind is StepKind.VERIFY:
             result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
-            count = f"Node count of about {step.znode_count:,}"
-            return StepText(f"check that `echo srvr | nc HOST PORT` shows {result} {count}")
+            count = f"Node count: {step.znode_count:,}, less expired ephemerals"
+            return StepText(f"wait until `echo srvr | nc HOST PORT` shows {result} {count}")
         if step.kind is not StepKind.START:
             return _describe_change(step, servers)
         if step is not starts[0]:

@@ -197,9 +197,9 @@ def list_disk_assumptions(result: RestartResult, release: str) -> Iterator[str]:
     if any(not each.may_be_committed for order in result.orders for each in order.dropped):
         yield "no disk was restored"
         yield "no voter was removed"
-    yield "no server served during or after the copy"
+    yield "no server served during or after collection"
     if result.only_myid:
-        yield f"there is no data on {format_servers(result.only_myid)} (the copy has only a myid)"
+        yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
     if result.is_config_given:
         yield "each server that starts has the server.N lines of the given zoo.cfg"
     if result.is_release_assumed:

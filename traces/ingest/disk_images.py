@@ -6,6 +6,7 @@ from itertools import chain, takewhile
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
+from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.traces.ingest.owners import get_basename, get_dirname
 
 if TYPE_CHECKING:
@@ -54,7 +55,10 @@ def group_disk_images(
             hint="pass the directory of one recording",
         )
     yield "", list(chain.from_iterable(folders[folder] for folder in final))
-    yield from ((folder, folders[folder]) for folder in sorted(folders) if folder not in final)
+    for folder in sorted(folders.keys() - final):
+        # A repair sets wrong epoch files aside, so they are no evidence of a server's fault.
+        if kept := [file for file in folders[folder] if folder in in_use or file.basename not in EPOCH_FILES]:
+            yield folder, kept
 
 
 def _is_set_aside(folder: str, folders: Mapping[str, object]) -> bool:

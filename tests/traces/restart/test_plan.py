@@ -1,6 +1,7 @@
 """The recovery plan for each kind of damage, and the doubts that withhold it."""
 
 import json
+import shutil
 import subprocess
 from pathlib import Path
 from struct import pack
@@ -70,6 +71,16 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
 def test_a_serving_ensemble_gets_no_plan(name, status, kind, recoveries):
     outcome = validate(recoveries / name)
     assert (outcome.status, outcome.advice.kind.name, outcome.advice.plan) == (status, kind, None)
+
+
+def test_wrong_epoch_files_are_no_violation_once_they_are_set_aside(tmp_path):
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    [disk, *_] = sorted(folder.rglob("version-2"))
+    old = shutil.copytree(disk, disk.with_name("version-2.old"))
+    (old / "currentEpoch").write_text("0")
+    assert validate(folder).status == "healthy"
+    (disk / "currentEpoch").write_text("0")
+    assert validate(folder).violates("EpochFiles")
 
 
 def test_snaps_and_purges_explain_missing_logs(tmp_path):
