@@ -97,7 +97,7 @@ def _describe_change(step: Step, servers: str) -> StepText:
         StepKind.SET_ASIDE: f"on {servers}, set the data aside",
     }.get(
         step.kind,
-        f"copy these folders from {origin} to {servers}, with the same file owner; keep each myid and zoo.cfg",
+        f"copy these folders from {origin} to {servers}, with the same file owner; each needs its own myid and zoo.cfg",
     )
     sids_by_line: dict[str, list[int]] = defaultdict(list)
     for operation, command in zip(step.operations, list_commands(step), strict=True):

@@ -26,8 +26,10 @@ def find_epoch_without_logs(
 ) -> Iterator[Problem]:
     """Yield a problem if a quorum has several snapshots before its first log, or every server has one."""
     first_logs = {sid: disk.directory.logs[0].runs for sid, disk in disks.items() if disk.directory.logs}
+    is_alone = not members.voters[1:]  # a standalone server continues its epoch
     starts = {
-        sid: {first for first, _ in runs if get_counter(first) == 1} for sid, runs in first_logs.items()
+        sid: {first for first, _ in runs if is_alone or get_counter(first) == 1}
+        for sid, runs in first_logs.items()
     }
     for start in sorted(set().union(*starts.values())):
         unlogged = {
@@ -44,5 +46,5 @@ def find_epoch_without_logs(
         are_synchronized = all(sid in histories and histories[sid].disk.received_zxid for sid in single)
         if members.is_quorum(several):
             yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, tuple(sorted(several)))
-        elif single >= {*disks, *members.voters} and members.voters[1:] and not are_synchronized:
+        elif single >= {*disks, *members.voters} and not is_alone and not are_synchronized:
             yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, tuple(sorted(single)))

@@ -120,7 +120,10 @@ def list_limitations(
     }
     complete = {sid for sid, disk in found.items() if disk.runs and disk.kind is not DiskKind.OLDER} - hiding
     newest = max(disk.last_zxid for disk in (*found.values(), *disks.values()))
-    is_log_missing = any(found[sid].snapshot_end > newest for sid in hiding)
+    epoch = max((found[sid].current_epoch for sid in complete), default=0)
+    is_log_missing = any(
+        found[sid].snapshot_end > newest or found[sid].current_epoch > epoch for sid in hiding
+    )
     ahead = tuple(sid for sid, disk in disks.items() if disk.runs and disk.snapshot_end > newest)
     if ahead and any(
         disk.files is not disks[ahead[0]].files for sid, disk in disks.items() if sid not in down

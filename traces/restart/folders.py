@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.disks import Disk
 
-SET_ASIDE_PATTERN = re.compile(r"\.(?:old|bak|backup|orig)$")
+SET_ASIDE_PATTERN = re.compile(rf"\.(?:old|bak|backup|orig)$|^{DATA_FOLDER}.")
 
 
 class Folders(NamedTuple):
@@ -38,6 +38,8 @@ class Settings:
 
     def __init__(self, recording: OpenRecording) -> None:
         self._owners = recording.files.config_owners
+        servers = (*recording.ensemble.voters, *recording.ensemble.observers) if recording.ensemble else ()
+        self._shares_hosts = len({each.addresses[0].host for each in servers}) < len(servers)
         self.by_path: dict[str, dict[str, str]] = {}
         for source in () if recording.read_errors else recording.files.static_configs:
             if source.basename != SAMPLE_CONFIG:
@@ -54,14 +56,17 @@ class Settings:
         return self._select(sid) or self._select(None) or list(self.by_path.values())
 
     def find_folders(self, sid: int) -> Folders | None:
-        """Return the server's folders, unless its settings disagree, or are only those of one other server."""
+        """Return the server's folders, unless its settings disagree, or may be only those of another server."""
         settings = [each for each in self.list_for(sid) if "dataDir" in each]
         found = {
             Folders(PurePosixPath(each["dataDir"]), PurePosixPath(each.get("dataLogDir", each["dataDir"])))
             for each in settings
         }
-        is_shared = len(settings) > 1 or self._select(sid) or self._select(None)
-        return found.pop() if len(found) == 1 and is_shared else None
+        is_shared = len(settings) > 1 or self._select(None)
+        collides = self._shares_hosts and any(each.data.is_absolute() for each in found)
+        return (
+            found.pop() if len(found) == 1 and (self._select(sid) or (is_shared and not collides)) else None
+        )
 
 
 def _list_contents(disk: Disk) -> dict[PurePosixPath, set[str]]:
@@ -77,6 +82,7 @@ def find_unread_folder(recording: OpenRecording, disk: Disk, settings: Settings)
 
     A copy has other paths than the server, so this accepts the folder of the ``myid``, a ``version-2`` in it, one in a
     folder with the name of ``dataDir`` or ``dataLogDir``, and any second folder that has only transaction logs.
+    If the ``myid`` is in a folder with the name of ``dataDir``, the copy must have the server's own layout.
     """
     if (myid := recording.files.myids.get(disk.server)) is None:
         return None
@@ -86,8 +92,13 @@ def find_unread_folder(recording: OpenRecording, disk: Disk, settings: Settings)
     }
     if own and len(contents) > 1 and not any("dataLogDir" in each for each in own):
         return str(next(folder for folder in contents if folder != home / DATA_FOLDER))
+    has_own_layout = home.name in {
+        PurePosixPath(each["dataDir"]).name for each in own if "dataDir" in each
+    } - {""}
     for folder, kinds in contents.items():
         parent = folder.parent
+        if has_own_layout and (folder.name != DATA_FOLDER or (kinds != {"log"} and parent != home)):
+            return str(folder)
         is_named = folder.name == DATA_FOLDER and (
             parent == home or parent.name in {"data", "datalog", *names}
         )

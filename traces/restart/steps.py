@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.ingest.disk_images import DATA_FOLDER
@@ -16,8 +16,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.restart.disks import Disk
     from zabcheck.traces.restart.folders import Folders
     from zabcheck.traces.restart.problem import StoppedEnsemble
-
-SET_ASIDE_NAME = f"{DATA_FOLDER}.old"
 
 
 class UnknownFoldersError(Exception):
@@ -77,6 +75,7 @@ class StepWriter:
     def _truncate(self, disk: Disk) -> Iterator[Operation]:
         if disk.cut:
             name, size = disk.cut
+            name = name.removesuffix(".gz")  # a server compresses no log, but a copy may
             path = self._require_folders(disk.server).locate(name) / name
             yield Operation(disk.server, self.format_path(path), size=size)
 
@@ -92,8 +91,10 @@ class StepWriter:
 
     def _set_aside(self, sid: int) -> Iterator[Operation]:
         names = self._group_by_folder(sid, sorted(file.basename for file in self._ensemble.found[sid].files))
+        # The epoch keeps a later recovery from moving its folder into this one.
+        old_name = f"{DATA_FOLDER}.old{max(disk.accepted_epoch for disk in self._ensemble.found.values())}"
         for parent in dict.fromkeys(self._require_folders(sid)):
-            path, target = (self.format_path(parent / name) for name in (DATA_FOLDER, SET_ASIDE_NAME))
+            path, target = (self.format_path(parent / name) for name in (DATA_FOLDER, old_name))
             yield Operation(sid, path, target, names[parent / DATA_FOLDER])
 
     def _copy(self, disk: Disk, source: int | None) -> Iterator[Operation]:
@@ -101,7 +102,11 @@ class StepWriter:
         groups: dict[tuple[PurePosixPath, PurePosixPath], list[str]] = defaultdict(list)
         for file in sorted(disk.files, key=lambda file: (file.basename.startswith("log."), file.basename)):
             path = PurePosixPath(file.name)
-            folder = path.parent if source is None else self._require_folders(source).locate(path.name)
+            folder = (
+                Path(path.parent).absolute()
+                if source is None
+                else self._require_folders(source).locate(path.name)
+            )
             groups[folder, self._require_folders(disk.server).locate(path.name)].append(path.name)
         for (folder, target), names in groups.items():
             yield Operation(disk.server, self.format_path(folder), self.format_path(target), tuple(names))

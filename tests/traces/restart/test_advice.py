@@ -53,7 +53,7 @@ def read_zxids(data):
 
 
 def list_lost(root, first):
-    """Return the zxids that some disk has, and that the winner of an election among ``first`` lacks."""
+    """Return the zxids that some disk has, and that the winner among ``first`` has in no log or snapshot."""
     folders = {int(home.name[1:]): home / "version-2" for home in root.glob("s?")}
     zxids = {sid: read_zxids(data) for sid, data in folders.items()}
 
@@ -62,7 +62,9 @@ def list_lost(root, first):
         return int(epoch.read_text()) if epoch.exists() else 0, max(zxids[sid], default=0), sid
 
     assert 2 * len(set(first)) > len(folders), "no quorum"
-    return sorted(set().union(*zxids.values()) - zxids[max(first, key=vote)])
+    winner = max(first, key=vote)
+    snapshot = max((int(file.suffix[1:], 16) for file in folders[winner].glob("snapshot.*")), default=0)
+    return sorted(zxid for zxid in set().union(*zxids.values()) - zxids[winner] if zxid > snapshot)
 
 
 def test_oracle_finds_the_loss_that_real_servers_had(ensembles):

@@ -9,7 +9,7 @@ from struct import pack
 import pytest
 
 from tests.traces.replica_files import Leader
-from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
+from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck import validate
 from zabcheck.cli.main import main
@@ -136,6 +136,41 @@ def test_missing_logs_leave_only_a_fallback(servers, config, sids, tmp_path):
     assert validate(tmp_path, "3.8.0").advice.plan.doubts == plan.doubts
 
 
+def test_a_disk_with_a_later_epoch_than_all_readable_logs_is_not_replaced(tmp_path):
+    later = zxids(2, 3)
+    ahead = Server(ALL + later, 2, files={"log.200000001": b"damaged!" + encode_log(later)[8:]})
+    plan = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), ahead])).plan
+    assert list_doubts(plan) == [("unseen commits", 3)]
+
+
+@pytest.mark.parametrize(("first_logged", "status"), [(4, "inconclusive"), (1, "healthy")])
+def test_a_standalone_server_that_started_without_its_logs_is_not_healthy(first_logged, status, tmp_path):
+    history = zxids(0, 6)
+    server = Server(history, 0, 3, history[first_logged - 1 :], files={"snapshot.2": SNAPSHOT})
+    server.files |= dict.fromkeys(("acceptedEpoch", "currentEpoch"))
+    assert validate(write_ensemble(tmp_path, [server], STANDALONE)).status == status
+
+
+@pytest.mark.parametrize("place", ["data", "backup/data/version-2", "data/version-2.20260301"])
+def test_files_outside_the_version_2_of_the_data_directory_withhold_the_plan(place, tmp_path):
+    home = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1"
+    (home / "data").mkdir()
+    (home / "myid").rename(home / "data/myid")
+    (home / place).mkdir(parents=True, exist_ok=True)
+    for file in [*(home / "version-2").iterdir()]:
+        file.rename(home / place / file.name)
+    assert list_doubts(check(tmp_path).plan) == [("unread folder", 1)]
+
+
+def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_path):
+    write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)])
+    for config in [*tmp_path.rglob("zoo.cfg")]:
+        config.unlink()
+    lines = (f"server.{n}=localhost:288{n}:388{n}\n" for n in (1, 2, 3))
+    (tmp_path / "zoo.cfg").write_text(f"dataDir=/srv/zk3\n{''.join(lines)}")
+    assert list_doubts(check(tmp_path).plan) == [("unknown folders", 1)]
+
+
 def test_a_what_if_does_not_remove_a_doubt(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), NO_LOG, NO_LOG])
     result = check(folder, restore={2: folder / "s1", 3: folder / "s1"})
@@ -226,7 +261,7 @@ def test_paths_are_quoted_redacted_and_never_guessed(tmp_path, capsys):
     config = format_config((1, 2, 3)).replace("/data", "-secret $(dir)")
     folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)], config)
     main(["validate", str(folder)])
-    assert "mv './-secret $(dir)/version-2' './-secret $(dir)/version-2.old'" in capsys.readouterr().out
+    assert "mv './-secret $(dir)/version-2' './-secret $(dir)/version-2.old1'" in capsys.readouterr().out
     main(["validate", str(folder), "--redact", "--json", "-"])
     assert "secret" not in (text := capsys.readouterr().out)
     assert json.loads(text)["plan"]["steps"]
