@@ -64,8 +64,8 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
             return StepText(_describe_backup(step, is_alone=is_alone))
         if step.kind is StepKind.VERIFY:
             result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
-            count = f"Node count of about {step.znode_count:,}"
-            return StepText(f"check that `echo srvr | nc HOST PORT` shows {result} {count}")
+            count = f"Node count: {step.znode_count:,}, less expired ephemerals"
+            return StepText(f"wait until `echo srvr | nc HOST PORT` shows {result} {count}")
         if step.kind is not StepKind.START:
             return _describe_change(step, servers)
         if step is not starts[0]:
@@ -97,7 +97,7 @@ def _describe_change(step: Step, servers: str) -> StepText:
         StepKind.SET_ASIDE: f"on {servers}, set the data aside",
     }.get(
         step.kind,
-        f"copy these folders from {origin} to {servers}, with the same file owner; keep each myid and zoo.cfg",
+        f"copy these folders from {origin} to {servers}, with the same file owner; each needs its own myid and zoo.cfg",
     )
     sids_by_line: dict[str, list[int]] = defaultdict(list)
     for operation, command in zip(step.operations, list_commands(step), strict=True):
