@@ -84,7 +84,6 @@ EDITS = {
         RECORDING,
         lambda bad, _: write_or_remove("recording/c.jsonl", bad and make_history("c", 1)),
     ),
-    "dangling link": (RECORDING, lambda bad, _: write_or_remove("d.jsonl", bad and make_history("d", 1))),
     "dynamic config": (QUORUM, lambda bad, _: write("conf/members", list_servers(3 - bad))),
     "shadowing config": (QUORUM, lambda bad, _: write_or_remove("members", bad and list_servers(2))),
     "parent package": (USER_MODEL, lambda bad, _: write("app/rules.py", f"BROKEN = {bad}")),
@@ -104,7 +103,6 @@ def project(tmp_path, monkeypatch):
         write(f"b{broken}.jsonl", make_history("b", broken))
     Path("recording").mkdir()
     link("recording/clients", "../store")
-    link("recording/d.jsonl", "../d.jsonl")
     for _, edit in EDITS.values():
         edit(0, monkeypatch)
 
@@ -132,6 +130,15 @@ def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name):
 def test_random_edits_agree_with_no_cache(monkeypatch, capsys, seed, count):
     for name in random.Random(seed).sample(sorted(EDITS), count):
         check_edit(name, monkeypatch, capsys)
+
+
+def test_a_broken_link_is_no_cached_pass():
+    write("zabcheck.toml", RECORDING)
+    assert main(["gate"]) == 0
+    link("recording/d.jsonl", "../d.jsonl")
+    assert main(["gate"]) == 3
+    write("d.jsonl", make_history("d", 1))
+    assert main(["gate"]) == 1
 
 
 def test_no_cache_writes_no_cache_and_shipped_checks_import_no_user_code():

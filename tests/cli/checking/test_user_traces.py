@@ -152,7 +152,9 @@ def test_an_exception_is_printed_with_its_trace(zabcheck, write_model, golden, m
 @pytest.mark.parametrize(("guard", "is_bounded"), [("require_bound", True), ("require", False)])
 def test_liveness_that_holds_at_a_bound_is_qualified(zabcheck, write_model, guard, is_bounded):
     source = COUNTER.replace("s.x += 1", f"{guard}(s.x < 3); s.x += 1")
-    path = write_model(source + "model.eventually(name='ends')(lambda s: s.x == 3)")
+    path = write_model(
+        source + "model.eventually(name='ends')(lambda s: s.x == 3)\nmodel.final(lambda s: s.x == 3)"
+    )
     outcome = zabcheck("check", path)
     assert (outcome.status, "Not covered: liveness beyond the bounds" in outcome.out) == (0, is_bounded)
     not_covered = json.loads(zabcheck("check", path, "--json", "-").out)["not_covered"]
@@ -187,8 +189,10 @@ def test_a_caught_bound_is_still_a_bound(zabcheck, write_model, engine, handler,
 @pytest.mark.parametrize("kind", ["fault", "intervention"])
 def test_a_bound_on_a_step_that_liveness_never_uses_is_a_budget(zabcheck, write_model, engine, kind):
     step = f"model.transition(name='step', {kind}=True)(lambda s: require_bound(False))"
-    outcome = zabcheck("check", write_model(BOUNDED.replace("s.x < 9", "s.x < 3") + step), "--engine", engine)
-    assert (outcome.status, "Not covered" in outcome.out) == (0, False)
+    source = BOUNDED.replace("s.x < 9", "s.x < 3") + f"{step}\nmodel.final(lambda s: s.x == 3)"
+    outcome = zabcheck("check", write_model(source), "--engine", engine, "--json", "-")
+    gaps = json.loads(outcome.out)["not_covered"]
+    assert (outcome.status, gaps) == (0, ["transitions that never fired: step"])
 
 
 def test_a_sweep_states_each_limit_once(zabcheck, tmp_path):

@@ -10,10 +10,10 @@ from struct import pack
 import pytest
 
 from tests.traces import outages
+from tests.traces.restart.ensembles import format_config
 from tests.traces.zookeeper_files import compress_with_snappy, log, payload, record, snapshot, text, vector
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.recovery import StartFailure
 from zabcheck.traces.results.status import Status
 
@@ -264,15 +264,27 @@ def list_repairs(folder):
     return [(each.kind, each.server, each.files, each.peers) for each in advice if each]
 
 
-def test_repair_requires_the_other_servers(tmp_path):
-    repairs = list_repairs(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]))
-    assert repairs == [(AdviceKind.MOVE_FILES_ASIDE, 2, ("currentEpoch",), (1, 3))]
+def plan_with_config(folder):
+    """Return the procedure, which is withheld until a zoo.cfg shows the voters."""
+    assert (list_repairs(folder), validate(folder, release="3.8.0").advice.plan.procedure) == ([], None)
+    (folder / "zoo.cfg").write_text(format_config((1, 2, 3)))
+    return validate(folder, release="3.8.0").advice.plan.procedure
 
 
-def test_without_a_quorum_the_longest_history_is_repaired_first(tmp_path):
+def list_moved_files(procedure):
+    steps = (step for step in procedure.steps if step.kind == "move files")
+    return [(each.server, each.files) for step in steps for each in step.operations]
+
+
+def test_a_repair_of_stopped_servers_is_part_of_a_plan(tmp_path):
+    procedure = plan_with_config(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]))
+    assert (list_moved_files(procedure), procedure.source) == ([(2, ("currentEpoch",))], None)
+
+
+def test_without_a_quorum_the_longest_history_is_repaired_and_copied(tmp_path):
     longer = {"log.100000007": log_between(ONE + 7, ONE + 10), "log.10000000b": b""}
-    repairs = list_repairs(write_ensemble(tmp_path, EMPTY_LOG, longer))
-    assert repairs == [(AdviceKind.MOVE_FILES_ASIDE, 2, ("log.10000000b",), (3,))]
+    procedure = plan_with_config(write_ensemble(tmp_path, EMPTY_LOG, longer))
+    assert (list_moved_files(procedure), procedure.source) == ([(2, ("log.10000000b",))], 2)
 
 
 @pytest.mark.parametrize(
