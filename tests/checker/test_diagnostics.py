@@ -41,6 +41,7 @@ NOTES = [
     SearchNote(
         NoteKind.CHECKPOINT_NOT_WRITTEN, "run.ckpt", "the search stopped before it had anything to save"
     ),
+    SearchNote(NoteKind.WHOLE_SET_READ, "paxos.py:40", "reads all of sent", function="accept"),
 ]
 
 

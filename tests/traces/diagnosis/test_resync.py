@@ -63,6 +63,24 @@ def test_keeps_a_server_that_never_joined_the_quorum_of_the_same_epoch(tmp_path)
     assert advise(logs, tmp_path).kind is AdviceKind.BACK_UP_BEFORE_REPAIR
 
 
+@pytest.mark.parametrize(
+    ("epoch", "has_probes", "is_reset"), [(2, True, True), (2, False, False), (1, True, False)]
+)
+def test_resets_a_looping_server_whose_log_has_only_the_error(epoch, has_probes, is_reset, tmp_path):
+    """A quorum in epoch 1 may have lost its disks."""
+    logs = {sid: outages.ServerLog(sid) for sid in (1, 2, 3)}
+    fail_to_load(logs[1])
+    for sid in (2, 3):
+        logs[sid].look((epoch - 1 << 32) + 9)
+    logs[3].lead(epoch, 2)
+    logs[2].follow()
+    folder = outages.save(logs, tmp_path / "logs")
+    for sid, mode in ((2, "follower"), (3, "leader")) * has_probes:
+        (folder / f"s{sid}/srvr.txt").write_text(f"Zookeeper version: 3.8.0\nMode: {mode}\n")
+    advice = validate(folder).advice
+    assert ((advice.kind, advice.server) == (AdviceKind.RESYNC_FROM_LEADER, 1)) == is_reset
+
+
 @pytest.mark.parametrize("absent", [2, 3])
 def test_keeps_a_server_if_the_logs_show_no_healthy_quorum(tmp_path, absent):
     logs = serve()

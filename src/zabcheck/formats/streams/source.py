@@ -72,6 +72,7 @@ class Source:
     # Returns a stream, which the caller must close. Read errors are raised as UnreadableError.
     open: Callable[[], BinaryIO] = field(repr=False)
     progress: ReadProgress = field(default_factory=ReadProgress, compare=False, repr=False, kw_only=True)
+    is_broken_link: bool = field(default=False, kw_only=True)
 
     @property
     def basename(self) -> str:
@@ -180,7 +181,7 @@ def _make_broken_link(name: str) -> Source:
     def fail() -> BinaryIO:
         raise UnreadableError(name, None, "the target of the symbolic link is missing")
 
-    return Source(name, 0, fail)
+    return Source(name, 0, fail, is_broken_link=True)
 
 
 def _follow_links(archive: str, links: ArchiveLinks[Source]) -> Iterator[Source]:
