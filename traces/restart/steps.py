@@ -103,7 +103,7 @@ class StepWriter:
         for file in sorted(disk.files, key=lambda file: (file.basename.startswith("log."), file.basename)):
             path = PurePosixPath(file.name)
             folder = (
-                Path(path.parent).absolute()
+                PurePosixPath(Path.cwd(), path.parent)
                 if source is None
                 else self._require_folders(source).locate(path.name)
             )
