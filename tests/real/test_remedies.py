@@ -390,7 +390,9 @@ def repair_slow_snapshot(ensemble):
     ensemble.start(sid)
     ensemble.wait_for_lines(leader, b"Waiting for a quorum of followers", 1)
     ensemble.wait_for_lines(sid, b"Exception when following the leader", 1)
-    assert ensemble.request_advice(AdviceKind.RAISE_INIT_LIMIT).server == sid
+    # The proxy gives the leader a second address, which withholds the plan. The step for the cause stands beside it.
+    remedy = ensemble.request_advice(AdviceKind.BACK_UP_BEFORE_START).remedy
+    assert (remedy.kind, remedy.server) == (AdviceKind.RAISE_INIT_LIMIT, sid)
     for other in ensemble.clients:
         ensemble.configure(other, {"initLimit": 60})
     for other in (sid, leader):

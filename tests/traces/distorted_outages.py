@@ -118,6 +118,8 @@ def distort(folder, seed, trials):
         for path in sorted(folder.rglob("zookeeper.[lo][ou][gt]"))
         if (entries := read_entries(path))
     }
+    if not logs:
+        return
     incident = validate(folder).incident
     out = [
         path

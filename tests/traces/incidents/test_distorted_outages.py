@@ -27,7 +27,8 @@ OUTAGES = (
     *("own-name-unresolved", "sidecar", "stranded", "untrusted-certificate", "paused", "two-seconds-lost"),
     *("firewall", "no-quorum", "promised-epoch", "unresolved", "lost-volume"),
     *("stalled-election", "sole-voter", "joiner-ahead"),
-    *("ensembles-outage-full-disk", "ensembles-outage-one-wiped", "large-close-session"),
+    *("ensembles-outage-full-disk", "ensembles-outage-one-wiped", "ensembles-torn-two"),
+    "large-close-session",
 )
 
 

@@ -243,8 +243,8 @@ def test_restart_of_all_servers_is_no_independent_evidence(tmp_path):
 @pytest.mark.parametrize(
     ("name", "removed", "status", "holders"),
     [
-        ("grown-lagging-first", "s2/zookeeper.log", Status.INCONCLUSIVE, [2, 3]),
-        ("grown-lagging-first", "s3/", Status.INCONCLUSIVE, [2]),
+        ("grown-lagging-first", "s2/zookeeper.log", Status.DATA_LOSS, [2, 3]),
+        ("grown-lagging-first", "s3/", Status.DATA_LOSS, [2]),
         ("grown-lagging-first", "s1/zookeeper.log", Status.DATA_LOSS, [2, 3]),
         ("grown-one-at-a-time", "s2/zookeeper.log", Status.INCONCLUSIVE, [2, 3]),
         ("deleted-logs", "s3/", Status.DATA_LOSS, []),
