@@ -11,10 +11,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter
-from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Mapping
 
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
@@ -23,8 +22,8 @@ if TYPE_CHECKING:
 
 def find_epoch_without_logs(
     disks: Mapping[int, DiskHistory], histories: Mapping[int, ServerHistory], members: RecordedEnsemble
-) -> Iterator[Problem]:
-    """Yield a problem if a quorum has several snapshots before its first log, or every server has one."""
+) -> tuple[int, ...]:
+    """Return a quorum that has several snapshots before its first log, or all servers if each has one."""
     first_logs = {sid: disk.directory.logs[0].runs for sid, disk in disks.items() if disk.directory.logs}
     is_alone = not members.voters[1:]  # a standalone server continues its epoch
     starts = {
@@ -45,6 +44,7 @@ def find_epoch_without_logs(
         single = frozenset(sid for sid in suspects if first_logs[sid][0][0] == start)
         are_synchronized = all(sid in histories and histories[sid].disk.received_zxid for sid in single)
         if members.is_quorum(several):
-            yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, tuple(sorted(several)))
-        elif single >= {*disks, *members.voters} and not is_alone and not are_synchronized:
-            yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, tuple(sorted(single)))
+            return tuple(sorted(several))
+        if single >= {*disks, *members.voters} and not is_alone and not are_synchronized:
+            return tuple(sorted(single))
+    return ()

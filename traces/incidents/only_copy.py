@@ -76,20 +76,17 @@ def find_ahead_of_leader(
     if incident.leader is None or incident.leader not in disks:
         return ()
     own, probe = disks[incident.leader], reports.get(incident.leader)
-    last_zxid, logged = (
-        own.last_zxid,
-        (own.contiguous_ranges[-1][1].wall or 0) if own.contiguous_ranges else 0,
-    )
-    probed = logged
+    logged_at = (own.contiguous_ranges[-1][1].wall or 0) if own.contiguous_ranges else 0
+    last_zxid, probed_at = own.last_zxid, logged_at
     if probe and probe.zxid:
-        last_zxid, probed = max(last_zxid, probe.zxid), max(logged, probe.utc_time or inf)
+        last_zxid, probed_at = max(last_zxid, probe.zxid), max(logged_at, probe.utc_time or inf)
     return tuple(
         sid
         for sid, disk in sorted(disks.items())
         if disk.contiguous_ranges
         and (last := disk.contiguous_ranges[-1][1]).zxid > last_zxid
         and get_epoch(last.zxid) == get_epoch(last_zxid)
-        and (last.wall or 0) < (probed if sid in incident.down else logged)
+        and (last.wall or 0) < (probed_at if sid in incident.down else logged_at)
     )
 
 

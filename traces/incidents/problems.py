@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections import Counter
-from itertools import islice
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import LearnerLost
@@ -47,7 +46,8 @@ def list_incident_problems(
     ):
         # A wiped quorum can reuse the epoch. Without logs, that looks like directories copied before any write.
         yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sorted(empty)))
-    yield from islice(find_epoch_without_logs(disks, histories, members), 1)
+    if unlogged := find_epoch_without_logs(disks, histories, members):
+        yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, unlogged)
     if incident is None:
         return
     if incident.stall and not incident.is_outage:

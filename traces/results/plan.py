@@ -98,7 +98,7 @@ class RecoveryPlan:
     choices: tuple[Procedure, ...] = ()
     """Each may lose committed data; the smallest loss is first. With `doubts`, they do without the missing logs."""
     doubts: tuple[Doubt, ...] = ()
-    """What must be found or supplied first."""
+    """The reasons why the plan is withheld."""
     log_dirs: tuple[str, ...] = ()
     """The places where the configurations expect the missing transaction logs."""
 

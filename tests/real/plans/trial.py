@@ -50,7 +50,7 @@ class Request:
 @dataclass
 class Trial:
     doubts: list[str]
-    """those of the first plan"""
+    """the kinds of doubt in the first plan"""
     is_plan_shared: bool
     """whether `validate` has the plan of `check restart`, if it has one"""
     has_named_config: bool = False
@@ -63,7 +63,7 @@ class Trial:
     is_serving: bool = False
     """whether all members serve one tree under one leader, with about the number of znodes that the plan gives"""
     markers: list[str] = field(default_factory=list)
-    """those that all serving servers have"""
+    """the children of the root that every serving server has"""
 
 
 def change_files(step: Mapping, homes: Mapping[int, Path]) -> None:
