@@ -107,7 +107,11 @@ def replay_error(
     evaluator: Evaluator, function: Declaration, root: State, path: list[PathStep]
 ) -> ContractError:
     """Replay ``path``, and return the error that its last state raises, with its trace."""
-    states = replay_path(evaluator, root, path)
+    states = [root]
+    # Unlike a walk, a replay also runs the earlier choices of each step, and one of those may raise an exception.
+    with attach_path(evaluator, lambda _: (root, path[: len(states) - 1])):
+        for taken in path:
+            states.append(replay_path(evaluator, states[-1], [taken])[-1])
     run = build_trace(evaluator, states, path)
     evaluator, (*_, last) = replay_with_ignored_fields(evaluator, states, path)
     with capture_choices() as chosen:
