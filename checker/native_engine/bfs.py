@@ -191,6 +191,8 @@ class NativeSearch:
         if options.checkpoint:
             require_replaceable(options.checkpoint)
             require_writable(options.checkpoint)
+            if self.session.distributed:
+                self.session.distributed.call_all("require_writable", options.checkpoint)
             self.problem.checkpoints.on_stop = self._save_preempted_search
         elif not self.session.distributed and (key := self.session.table_key):
             # A search that has passed a limit would give a verdict that a new search cannot reach.

@@ -6,6 +6,7 @@ A hash of a state determines its rank; see ``csrc/search/rank_exchange.c``.
 from __future__ import annotations
 
 import glob
+import socket
 import time
 import weakref
 from itertools import chain
@@ -18,6 +19,7 @@ from zabcheck.checker.exploration.problem import read_peak_memory
 from zabcheck.checker.native_engine import owner_selection
 from zabcheck.checker.native_engine.memory_budget import NO_LIMIT
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
+from zabcheck.checker.native_engine.persistence.destination import require_writable
 from zabcheck.checker.native_engine.rank_channel import RankChannel, Tag, open_channel
 
 if TYPE_CHECKING:
@@ -95,6 +97,16 @@ class Shard(_core.Core):
     def peak_memory(self) -> int:
         """Return the peak memory of this rank's process, in bytes."""
         return read_peak_memory()
+
+    def require_writable(self, path: Path) -> None:
+        """Raise `CheckpointError` if it is already clear that `save` will fail on this rank's host."""
+        try:
+            require_writable(path)
+        except CheckpointError as error:
+            raise CheckpointError(
+                f"rank {self._comm.rank} on {socket.gethostname()} {error.message}",
+                hint="give --checkpoint a path in a folder that is writable on every host",
+            ) from error
 
     def save(self, path: Path, stamp: str) -> None:
         """Write this shard next to the checkpoint ``path``. The shard of rank 0 is in the checkpoint itself."""

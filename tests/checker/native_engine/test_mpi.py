@@ -89,6 +89,23 @@ def test_an_error_during_an_exchange_ends_the_job(rank: str) -> None:
     assert (process.returncode, process.stderr.count(f"rank {rank} cannot exchange states")) == (3, 1)
 
 
+def test_a_rank_that_cannot_write_its_shard_prevents_the_search(tmp_path: Path) -> None:
+    """The ranks' working directories stand for two hosts, of which only the first has the folder."""
+    (tmp_path / "first/saved").mkdir(parents=True)
+    check = [sys.executable, "-m", "zabcheck", "check", "two-phase-commit", "--checkpoint", "saved/search"]
+    second = [":", "-n", "1", "--wdir", tmp_path, *check]
+    process = subprocess.run(
+        [*build_command(1, *check[1:]), *second],
+        cwd=tmp_path / "first",
+        capture_output=True,
+        text=True,
+        timeout=900,
+        check=False,
+    )
+    assert (process.returncode, process.stdout) == (2, "")
+    assert re.search(r"rank 1 on \S+ cannot write the checkpoint saved/search: No such", process.stderr)
+
+
 def test_only_one_rank_prints_the_result(tmp_path: Path) -> None:
     file = tmp_path / "run.json"
     process = mpirun(
