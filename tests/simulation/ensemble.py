@@ -1,5 +1,6 @@
 """The simulated ensemble: it injects a plan's faults, and records what the checks need."""
 
+import re
 import sys
 import time
 import traceback
@@ -24,6 +25,8 @@ RANDOM_CRASHES = (
     "stop",
     "full disk",
 )
+# Clients retry throughout an outage, so these lines would be most of the log.
+REFUSED_CLIENTS = re.compile(r"the server is not serving clients$|connections that were not logged")
 
 
 def find_call_site():
@@ -42,6 +45,8 @@ class Ensemble:
         self.network = Network(scheduler, setup.socket_buffer_bytes)
         self.network.rejects, self.network.reset_rate = setup.rejects, setup.reset_rate
         self.failures, self.lines, self.counts = [], [], Counter()
+        # By server id: its latest log line about an exit or a dropped connection to another server.
+        self._complaints = {}
         self.transactions = AppliedTransactions(self.fail)
         # The time at which each epoch's leader began to serve.
         self.established = {}
@@ -61,6 +66,14 @@ class Ensemble:
 
     def log(self, line):
         self.lines.append(f"{self.scheduler.now:10.6f} {line}")
+
+    def log_complaint(self, machine, line):
+        self.log(line)
+        self._complaints[machine.id] = self.lines[-1].lstrip()
+
+    def describe_complaints(self):
+        lines = (self._complaints.get(each.id, f"server {each.id}: none") for each in self.machines)
+        return "\n    ".join([f"each server's last complaint, as of {self.scheduler.now:.6f}:", *lines])
 
     def fail(self, reason):
         self.log(f"FAILURE: {reason}")
@@ -85,7 +98,11 @@ class Ensemble:
         self.transactions.observe(machine.id, server)
 
     def on_logged(self, machine, line):
-        self.log(f"server {machine.id}: {line.partition(': ')[2]}")
+        text = f"server {machine.id}: {line.partition(': ')[2]}"
+        if re.search(r"dropped the (?!client)", text):
+            self.log_complaint(machine, text)
+        elif not REFUSED_CLIENTS.search(text):
+            self.log(text)
         if "overtook" in line:  # the server's last resort against a client that would wait forever
             self.fail(f"server {machine.id} mixes up the requests of a session: {line}")
         if " in epoch " in line:

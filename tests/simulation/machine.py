@@ -184,7 +184,7 @@ class ServerMachine(Machine):
 
     def _on_error(self, message):
         """Accept an exit only for a full disk or for a log that is in fact torn, which the operator then repairs."""
-        self._ensemble.log(f"server {self.id} exits: {message}")
+        self._ensemble.log_complaint(self, f"server {self.id} exits: {message}")
         logs = (path for path in self.disk.list_torn_files() if path.name.startswith("log."))
         if torn := next((path for path in logs if message.startswith((f"{path} ", f"{path}:"))), None):
             self._ensemble.counts["refusal on a torn log"] += 1

@@ -137,7 +137,8 @@ class Scenario:
         deadline = self._scheduler.now + RECOVERY_SECONDS
         while not condition():
             assert self._scheduler.now < deadline, (
-                f"{RECOVERY_SECONDS} s without faults, and not {description}"
+                f"{RECOVERY_SECONDS} s without faults, and not {description}; "
+                f"{self._ensemble.describe_complaints()}"
             )
             await asyncio.sleep(0.1)
 

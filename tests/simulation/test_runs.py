@@ -1,6 +1,7 @@
 """The unmodified server passes, and a run can be repeated and shrunk."""
 
 import os
+import re
 import shlex
 import signal
 import subprocess
@@ -13,6 +14,9 @@ from tests.simulation.campaign import describe_run, try_seed
 from tests.simulation.plans import Fault, Plan, draw_plan, shrink_plan
 from tests.simulation.runs import RECORDING, run_plan
 from tests.waiting import TIMEOUT, wait_until
+from zabcheck.formats.streams.incremental import DecodeError
+from zabcheck.model.zookeeper.state.messages import NewLeader
+from zabcheck.model.zookeeper.transitions import replication
 
 # The child of a fork uses none of pytest's threads.
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
@@ -87,6 +91,19 @@ def test_workers_exit_when_the_parent_is_killed(tmp_path):
             os.killpg(parent.pid, signal.SIGKILL)
             raise
     assert parent.returncode == -signal.SIGKILL
+
+
+def test_a_timeout_has_the_last_complaint_of_each_server(tmp_path, monkeypatch):
+    def reject(*_):
+        raise DecodeError("injected")
+
+    monkeypatch.setitem(replication.PACKET_HANDLERS, NewLeader, reject)
+    (failure,) = run_plan(Plan(0), tmp_path).failures
+    summary, *complaints = failure.splitlines()
+    assert "not all running servers serve" in summary
+    assert [re.search(r"server (\d):", line)[1] for line in complaints] == ["1", "2", "3"]
+    assert sum(line.endswith("NEWLEADER: injected") for line in complaints) >= 2
+    assert "the server is not serving clients" not in (tmp_path / "simulation.log").read_text()
 
 
 def test_shrinking_keeps_only_what_the_failure_needs():
