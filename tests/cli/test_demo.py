@@ -11,6 +11,7 @@ import pytest
 
 from zabcheck.checker import Claim, native_available
 from zabcheck.cli.demo import FEATURED, RECORDING_DEMOS, list_bug_demos
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
@@ -79,6 +80,8 @@ def test_bug_demo_finds_its_violation(zabcheck: Callable[..., Any], name: str) -
     outcome = zabcheck("demo", name)
     assert outcome.status == 0
     assert outcome.out.startswith(BUG_DEMOS[name].sentence[:50])
+    if not name.startswith("lock-"):
+        assert find_bug(name).affected in " ".join(zabcheck(*outcome.out.split()[-2:]).out.split())
 
 
 def test_fails_on_unexpected_verdict(

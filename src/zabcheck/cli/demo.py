@@ -48,8 +48,11 @@ class CommandDemo:
     expected_status: ExitStatus = ExitStatus.VIOLATED
 
 
+def _make_bug_demo(name: str, sentence: str) -> CommandDemo:
+    return CommandDemo(sentence, f"check zookeeper --bug {name}", ("Releases", f"zabcheck bugs {name}"))
+
+
 NEXT_VALIDATE = ("Your logs", "zabcheck validate DIRECTORY")
-NEXT_RELEASES = ("Releases", "zabcheck releases 3.8.3")
 NEXT_CHECK = ("Your code", "zabcheck check my_lock.py")
 
 # The examples in the short listing, each with one line.
@@ -106,30 +109,18 @@ INCIDENT_DEMOS = {
     for name, (situation, status) in INCIDENTS.items()
 }
 RECORDING_DEMOS = REAL_RECORDING_DEMOS | INCIDENT_DEMOS
+_SENTENCE_BY_BUG = {
+    "trunc-of-committed": "The bug behind lost-write: a leader truncates a committed transaction from a follower's "
+    "log. Not reported upstream.",
+    "ZOOKEEPER-1549": "The open bug behind returned-write: TRUNC removes a transaction from the log but not from a "
+    "snapshot.",
+    "ZOOKEEPER-4643": "A server crashes after writing its epoch but before its history, then leads without a "
+    "committed transaction.",
+    "ZOOKEEPER-4646": "A follower acknowledges NEWLEADER before its history is on disk, and a crash loses a "
+    "committed transaction.",
+}
 BUG_DEMOS = {
-    "trunc-of-committed": CommandDemo(
-        "The bug behind lost-write: a leader truncates a committed transaction from a follower's log. "
-        "Not reported upstream.",
-        "check zookeeper --bug trunc-of-committed",
-        NEXT_RELEASES,
-    ),
-    "ZOOKEEPER-1549": CommandDemo(
-        "The open bug behind returned-write: TRUNC removes a transaction from the log but not from a snapshot.",
-        "check zookeeper --bug ZOOKEEPER-1549",
-        NEXT_RELEASES,
-    ),
-    "ZOOKEEPER-4643": CommandDemo(
-        "A server crashes after writing its epoch but before its history, then leads without a committed "
-        "transaction.",
-        "check zookeeper --bug ZOOKEEPER-4643",
-        NEXT_RELEASES,
-    ),
-    "ZOOKEEPER-4646": CommandDemo(
-        "A follower acknowledges NEWLEADER before its history is on disk, and a crash loses a committed "
-        "transaction.",
-        "check zookeeper --bug ZOOKEEPER-4646",
-        NEXT_RELEASES,
-    ),
+    **{name: _make_bug_demo(name, sentence) for name, sentence in _SENTENCE_BY_BUG.items()},
     "lock-held-twice": CommandDemo(
         "Two clients hold the same lock, as in Apache Curator's CURATOR-498.",
         "check lock --variant adopts-old-node --property MutualExclusion",
@@ -148,9 +139,7 @@ def list_bug_demos() -> dict[str, CommandDemo]:
     from zabcheck.model.zookeeper.catalog.bugs import BUGS
 
     return BUG_DEMOS | {
-        bug.name: CommandDemo(
-            f"{bug.title[0].upper()}{bug.title[1:]}.", f"check zookeeper --bug {bug.name}", NEXT_RELEASES
-        )
+        bug.name: _make_bug_demo(bug.name, f"{bug.title[0].upper()}{bug.title[1:]}.")
         for bug in BUGS
         if not bug.url and bug.name not in BUG_DEMOS
     }

@@ -219,14 +219,15 @@ def test_user_file_may_import_its_neighbours(
     assert json.loads(zabcheck("check", counter, "--json", "-").out)["distinct_states"] == 3
 
 
-def test_resumes_from_checkpoint(zabcheck, tmp_path: Path, golden) -> None:
+@pytest.mark.parametrize(("limit", "low"), [("--max-depth", 8), ("--max-states", 100)])
+def test_resumes_from_checkpoint(zabcheck, tmp_path: Path, golden, limit: str, low: int) -> None:
     if not native_available():
         pytest.skip("the core was not built")
     path = tmp_path / "search"
-    stopped = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, "--max-depth", 8, "--checkpoint", path)
+    stopped = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, limit, low, "--checkpoint", path)
     assert stopped.status == 3
     golden(stopped.err)
-    resumed = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, "--resume", path, "--json", "-")
+    resumed = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 5, limit, 10_000, "--resume", path, "--json", "-")
     result = json.loads(resumed.out)
     assert (resumed.status, result["distinct_states"], len(result["states_by_depth"])) == (0, 8832, 17)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import IntegerParser
-from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
@@ -38,7 +38,16 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
+    from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
+
+# Unlike the time limit, these limits count the saved states, so an unchanged command would stop at the same place.
+_CHANGE_BY_STOP_CAUSE = {
+    StopCause.DEPTH_LIMIT: "a higher `--max-depth`",
+    StopCause.STATE_LIMIT: "a higher `--max-states`",
+    StopCause.MEMORY_LIMIT: "more memory (`--max-memory`)",
+    StopCause.GRAPH_TOO_LARGE: "more memory (`--max-memory`), or check safety alone with `--no-liveness`",
+}
 
 DESCRIPTION = """\
 Explore a model's state space breadth-first within the given bounds, and check
@@ -158,9 +167,15 @@ def _run_search(arguments: Sequence[str]) -> int:
     write_requested_test(test_file, result, args, query)
     is_saved = any(note.kind is NoteKind.CHECKPOINT_WRITTEN for note in result.search_notes)
     if is_saved and is_stopped(result) and not args.quiet:
-        resume = shlex.join(["--resume", args.checkpoint])
-        print_stderr(f"zabcheck: note: to continue the search, repeat the command with `{resume}`")
+        _suggest_resuming(args.checkpoint, result.stop_reason)
     return STATUS_BY_VERDICT[result.verdict]
+
+
+def _suggest_resuming(checkpoint: str, reason: StopReason | None) -> None:
+    changes = f"`{shlex.join(['--resume', checkpoint])}`"
+    if reason and reason.cause in _CHANGE_BY_STOP_CAUSE:
+        changes += f" and {_CHANGE_BY_STOP_CAUSE[reason.cause]}"
+    print_stderr(f"zabcheck: note: to continue the search, repeat the command with {changes}")
 
 
 def _suggest_smaller_search(query: Query) -> None:
