@@ -68,12 +68,13 @@ def _group_table_rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
     Cases without a message share a row per status, as do cases that were skipped for the same reason.
     """
     for status, label in _STATUS_LABELS.items():
-        rows: dict[object, tuple[list[str], str]] = {}
+        rows: dict[object, tuple[str, list[str], str]] = {}
         for index, case in enumerate(suite.cases):
             if case.table_status == status:
                 group_key = case.message if status == "skipped" or not case.message else index
-                rows.setdefault(group_key, ([], case.message))[0].append(case.title)
-        yield from ((label, *row) for row in rows.values())
+                mark = "!" if status == "passed" and not case.is_exercised else label
+                rows.setdefault(group_key, (mark, [], case.message))[1].append(case.title)
+        yield from rows.values()
 
 
 def _escape_markdown(text: str) -> str:

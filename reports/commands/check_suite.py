@@ -78,7 +78,6 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
         locations += tuple(location for line in lines for location in parse_location(line))
     elif status == "failed":
         details = join_paragraphs(_describe_remarks(result), command=command)
-    vacuous = name in result.vacuous
     return Case(
         name,
         status,
@@ -86,9 +85,10 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
         details,
         locations,
         description=outcome.sentence,
-        vacuous=vacuous,
+        vacuous=name in result.vacuous,
         label=result.labels[name],
         summary=summary,
+        is_exercised=not outcome.vacuous,
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from rich.text import Text
@@ -27,7 +28,7 @@ from zabcheck.reports.text.humanize import format_bytes, format_count, format_du
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import QUALIFICATIONS, print_wrapped
 from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
-from zabcheck.reports.tty.summary import Field, Summary, describe_incomplete
+from zabcheck.reports.tty.summary import Field, Summary, choose_layout, describe_incomplete
 from zabcheck.reports.tty.trace import format_conclusion, print_trace_summary
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
@@ -43,7 +44,7 @@ _LIVENESS_FAILURES = {
     "recovery": "cannot become true without faults",
     "eventually": "stays false forever",
 }
-_CAVEAT_ORDER = ("Bounds", "Walks", "Reached", *QUALIFICATIONS, "Note")
+_CAVEAT_ORDER = ("Warning", "Searched", "Bounds", "Walks", "Reached", *QUALIFICATIONS, "Note")
 # The checklist counts the properties that these remarks name.
 _COUNTED_REMARKS = (RemarkKind.VACUOUS, RemarkKind.NOT_CHECKED, RemarkKind.DETAIL)
 _MAX_VACUITY_REASONS = 3
@@ -52,13 +53,14 @@ _MAX_VACUITY_REASONS = 3
 def summarize_check(result: CheckResult) -> Summary:
     """Return the summary of a result."""
     is_composed_pass = result.verdict == "holds" and bool(result.composition)  # its assumptions need the room
+    is_suite = result.model == SUITE_NAME
     in_words = [Field("Bounds", r.text) for r in result.typed_remarks if r.kind is RemarkKind.BOUNDS]
     omitted = {*_COUNTED_REMARKS, RemarkKind.MINOR_ASSUMPTION}
     if result.verdict != "holds" and result.walks:  # there is no checklist
         omitted.remove(RemarkKind.NOT_CHECKED)
     caveats = (
         *(in_words or describe_bounds(result)),
-        *(describe_walks(result) if result.model == SUITE_NAME else describe_reached(result)),
+        *((_describe_suite_size(result), *describe_walks(result)) if is_suite else describe_reached(result)),
         *_describe_undecided(result),
         *_explain_vacuity(result),
         *label_remarks(result, omitted),
@@ -75,9 +77,24 @@ def summarize_check(result: CheckResult) -> Summary:
         ),
         lambda console: _print_body(console, result),
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
-        None if is_composed_pass else _describe_work(result),
+        None if is_composed_pass or is_suite else _describe_work(result),
         warnings=(str(result.copy_warning),) if result.copy_warning else (),
     )
+
+
+def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]) -> Summary:
+    """Return the summary with ``commands``. If it is too long, omit the gaps of properties that are vacuous anyway."""
+    summary = replace(summarize_check(result), next_commands=commands)
+    vacuous = {name for name, outcome in result.properties.items() if outcome.vacuous}
+    optional = {
+        label_remark(remark, result.labels)
+        for remark in result.typed_remarks
+        if remark.kind is RemarkKind.NOT_COVERED
+        and remark.properties
+        and vacuous.issuperset(remark.properties)
+    }
+    shorter = replace(summary, caveats=tuple(field for field in summary.caveats if field not in optional))
+    return choose_layout((summary, shorter)) if optional else summary
 
 
 def _print_body(console: Console, result: CheckResult) -> None:
@@ -193,8 +210,16 @@ def _estimate_state_space(result: CheckResult) -> tuple[Field, ...]:
     return (Field("Note", estimate),) if growth > 1 else ()
 
 
+def _describe_suite_size(result: CheckResult) -> Field:
+    states, searches = (
+        format_count(result.distinct_states, "state"),
+        format_count(len(result.suite), "small search"),
+    )
+    return Field("Searched", f"{states} in {searches}, {format_duration(result.seconds)}")
+
+
 def _describe_work(result: CheckResult) -> Field:
-    if result.model == SUITE_NAME or not result.walks:
+    if not result.walks:
         return Field("Search", _describe_search_size(result))
     (walks,) = describe_walks(result)
     return walks
@@ -203,7 +228,7 @@ def _describe_work(result: CheckResult) -> Field:
 def _describe_search_size(result: CheckResult) -> str:
     """Return the statistics of an exhaustive search: states, depth and time."""
     duration = format_duration(result.seconds)
-    if result.composition or result.model == SUITE_NAME:
+    if result.composition:
         states = sum(part.distinct_states for part in result.composition) or result.distinct_states
         return f"{format_count(states, 'distinct state')} in total, {duration}"
     reduction = " after symmetry reduction" if result.symmetric_states else ""

@@ -15,7 +15,7 @@ from zabcheck.reports.tty.console import wrap_text
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Container, Iterator, Sequence
 
     from rich.console import Console
 
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 MAX_NAMED_IN_HEADLINE = 2
 _MARK_STYLES = {"✓": "green", "!": "yellow", "-": "dim"}
+_KINDS = ("safety", "liveness")
 _MAX_WIDTH = 100
 _MIN_TEXT_WIDTH = 30  # beside the column of names
 
@@ -60,14 +61,11 @@ def build_checklist(result: CheckResult) -> Iterator[ChecklistRow]:
         name: each for name, each in result.properties.items() if name not in main and each.kind != "goal"
     }
     holding = {name: each for name, each in others.items() if each.verdict == "holds"}
-    for kind in ("safety", "liveness") if main or len(holding) > MAX_NAMED_IN_HEADLINE else ():
-        if group := {name: each for name, each in holding.items() if _classify(each) == kind}:
-            is_rest = any(_classify(result.properties[name]) == kind for name in main)
-            yield ChecklistRow(
-                "!" if all(each.vacuous for each in group.values()) else "✓",
-                format_count(len(group), f"{'other ' * is_rest}{kind} property"),
-                ", ".join(_list_qualifications(result, group)),
-            )
+    if main or len(holding) > MAX_NAMED_IN_HEADLINE:
+        if exercised := [each for each in holding.values() if not each.vacuous]:
+            yield _count_exercised(result, exercised, {_classify(result.properties[name]) for name in main})
+        if vacuous := [name for name, each in holding.items() if each.vacuous]:
+            yield _name_vacuous(result, vacuous)
     coverage_goals = {each.coverage_goal.name for each in result.properties.values() if each.coverage_goal}
     unreached = {name for name, each in result.properties.items() if each.verdict == "unreached"}
     is_suite = result.model == SUITE_NAME  # it takes no options, and says what it does not cover
@@ -79,14 +77,28 @@ def build_checklist(result: CheckResult) -> Iterator[ChecklistRow]:
         yield ChecklistRow("-", text)
 
 
-def _list_qualifications(result: CheckResult, group: Mapping[str, PropertyResult]) -> Iterator[str]:
-    """Count the properties of a row that have each note. The suite has no ``Vacuous:`` line, so it names those."""
-    if vacuous := [name for name, each in group.items() if each.vacuous]:
-        yield f"{format_names(vacuous, result.labels) if result.model == SUITE_NAME else len(vacuous)} never exercised"
-    for note, count in Counter(
-        each.note for each in group.values() if each.note and not each.vacuous
-    ).items():
-        yield f"{count} {note.replace('assumes', 'assume', 1) if count > 1 else note}"
+def _count_exercised(
+    result: CheckResult, outcomes: Sequence[PropertyResult], named_kinds: Container[str]
+) -> ChecklistRow:
+    """Count properties by kind and by note. The suite states its notes under ``Not covered:`` instead."""
+    kinds = Counter(map(_classify, outcomes))
+    counts = (f"{kinds[kind]} {'other ' * (kind in named_kinds)}{kind}" for kind in _KINDS if kinds[kind])
+    text = f"{' and '.join(counts)} {'property' if len(outcomes) == 1 else 'properties'}"
+    notes = Counter(each.note for each in outcomes if each.note and result.model != SUITE_NAME)
+    qualifications = (
+        f"{count} {note.replace('assumes', 'assume', 1) if count > 1 else note}"
+        for note, count in notes.items()
+    )
+    return ChecklistRow("✓", text, ", ".join(qualifications))
+
+
+def _name_vacuous(result: CheckResult, names: Sequence[str]) -> ChecklistRow:
+    finding = "No search exercised" if result.model == SUITE_NAME else "The search did not exercise"
+    if len(names) == 1:
+        return ChecklistRow("!", f"{finding} this property", label=result.labels[names[0]])
+    # A single search names them under ``Vacuous:``, with the reasons.
+    listed = format_names(names, result.labels) if result.model == SUITE_NAME else ""
+    return ChecklistRow("!", f"{finding} {len(names)} properties", listed)
 
 
 def _classify(outcome: PropertyResult) -> str:

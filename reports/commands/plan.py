@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -19,19 +18,15 @@ from zabcheck.reports.text.plan import (
     list_procedures,
 )
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.tty.console import create_console, print_with_prefix
-from zabcheck.reports.tty.summary import Field, print_fields, print_summary
+from zabcheck.reports.tty.console import print_with_prefix
+from zabcheck.reports.tty.summary import Field, print_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from rich.console import Console
 
-    from zabcheck.reports.tty.summary import Summary
     from zabcheck.traces.results.plan import Procedure, RecoveryPlan
 
 # The terminal that a short report fits.
-ROWS, COLUMNS = 24, 80
 LABEL_WIDTH = len("Undecided")
 
 
@@ -51,15 +46,6 @@ def print_plan(console: Console, plan: RecoveryPlan, *, is_verbose: bool = False
                     Text(f"       {prefix}", style="dim").append(sanitize_line(line), style="not dim"),
                     soft_wrap=True,
                 )
-
-
-def choose_layout(layouts: Iterable[Summary]) -> Summary:
-    """Return the first summary that fits the terminal, or else the last."""
-    for layout in layouts:
-        print_summary(create_console(stream := io.StringIO(), COLUMNS), layout)
-        if sum(-(-len(line) // COLUMNS) or 1 for line in stream.getvalue().splitlines()) <= ROWS:
-            break
-    return layout
 
 
 def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:

@@ -9,14 +9,14 @@ from rich.text import Text
 
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_known_bugs
-from zabcheck.reports.commands.plan import LABEL_WIDTH, ROWS, choose_layout, print_plan, serialize_plan
+from zabcheck.reports.commands.plan import LABEL_WIDTH, print_plan, serialize_plan
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
 from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
 from zabcheck.reports.text.restart import describe_disk, describe_doubts, describe_order, describe_risk
 from zabcheck.reports.tty.console import print_with_prefix
-from zabcheck.reports.tty.summary import Field, Summary
+from zabcheck.reports.tty.summary import ROWS, Field, Summary, choose_layout
 from zabcheck.traces.results.restart import DiskKind, DoubtKind
 
 if TYPE_CHECKING:

@@ -6,6 +6,7 @@ The order is verdict, details, body, caveats, statistics, and suggested commands
 
 from __future__ import annotations
 
+import io
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
@@ -16,13 +17,14 @@ from rich.text import Text
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.reports.text.job_log import escape_line
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
-from zabcheck.reports.tty.console import VERDICT_STYLES, print_labelled, print_wrapped
+from zabcheck.reports.tty.console import VERDICT_STYLES, create_console, print_labelled, print_wrapped
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from rich.console import Console
 
+ROWS, COLUMNS = 24, 80  # of the terminal that a summary should fit
 # A shell word, or an option with its value. `shlex.join` quotes with both kinds of quotation marks.
 _SHELL_WORD = r"""(?:'[^']*'|"[^"]*"|\S)+"""
 _COMMAND_PART = re.compile(rf"--[a-z-]+ (?!-){_SHELL_WORD}|{_SHELL_WORD}")
@@ -80,6 +82,15 @@ def print_summary(console: Console, summary: Summary) -> None:
         summary.print_body(console)
     print_fields(console, closing, width)
     print_next_commands(console, summary.next_commands, width)
+
+
+def choose_layout(layouts: Iterable[Summary]) -> Summary:
+    """Return the first summary that fits the terminal, or else the last."""
+    for layout in layouts:
+        print_summary(create_console(stream := io.StringIO(), COLUMNS), layout)
+        if sum(-(-len(line) // COLUMNS) or 1 for line in stream.getvalue().splitlines()) <= ROWS:
+            break
+    return layout
 
 
 def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0) -> None:

@@ -77,10 +77,10 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
 NO_SUCH_RELEASE = Remark(
     RemarkKind.WARNING,
-    f"no release has all these fixes. {NUMBERED_RELEASES[-1]} can lose a committed write, as 3.9.4 does in "
-    "`zabcheck demo lost-write`",
+    f"no release has all these fixes; {NUMBERED_RELEASES[-1]} can lose a committed write. "
+    "`zabcheck demo trunc-of-committed` shows the bug",
 )
-WALKTHROUGH = Suggestion("See why", "zabcheck demo leader-dies-after-c2")
+WALKTHROUGH = Suggestion("Learn", "zabcheck demo leader-dies-after-c2")
 
 model = make_preset(
     "failover",

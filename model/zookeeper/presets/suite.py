@@ -202,7 +202,7 @@ def describe_gaps(
     live = find_limits([s for s in scopes if s.get("liveness", "on") == "on" and s["election"] != "abstract"])
     servers, crashes = (format_count(live[name], NOUNS[name]) for name in ("servers", "crashes"))
     # `--quorum` reads a file, which a scope of the suite cannot name.
-    options = ", ".join([*unset, "--quorum"])
+    options = ", ".join([*unset, "weights and groups (--quorum)"])
     beyond = f"most combinations of options; liveness beyond {servers} or {crashes}"
     if not drawn:
         return f"{options}; {beyond}"

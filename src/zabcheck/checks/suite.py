@@ -126,8 +126,9 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
         for name, outcome in result.properties.items():
             properties[name] = max(outcome, properties.get(name, outcome), key=_rate_evidence)
     if refinements := sum(REFINEMENT_PROPERTY in result.properties for result in results):
-        note = f"{refinements} of {len(results)} searches"
-        properties[REFINEMENT_PROPERTY] = replace(properties[REFINEMENT_PROPERTY], note=note)
+        extent = "one search" if refinements == 1 else f"{refinements} searches"
+        sentence = f"In {extent}, the model follows the proved protocol."
+        properties[REFINEMENT_PROPERTY] = replace(properties[REFINEMENT_PROPERTY], sentence=sentence)
     missing = [name for name in suite.REQUIRED_GOALS if properties[name].verdict != "reached"]
     for result in results:
         if (change := result.properties.get(suite.CHANGE_GOAL)) and change.verdict == "unreached":
@@ -191,8 +192,14 @@ def _list_remarks(
 ) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
     scopes = [result.scope for result in results]
-    largest = describe_counts(suite.find_limits(scopes))
-    yield Remark(RemarkKind.BOUNDS, f"{len(results)} searches; none has all of these limits: {largest}")
+    limits = suite.find_limits(scopes)
+    largest = " and ".join(describe_counts(limits).rsplit(", ", 1))
+    if all(suite.find_limits([scope]) != limits for scope in scopes):
+        largest += ", but never all of these in one search"
+    yield Remark(
+        RemarkKind.BOUNDS,
+        f"up to {largest}",
+    )
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
     for name in query.variants:
@@ -208,6 +215,8 @@ def _list_remarks(
         or (result is walks and remark.kind is RemarkKind.NOT_COVERED)
     )
     gaps = suite.describe_gaps(scopes, walks.walks.drawn if walks and walks.walks else None)
-    if any(remark.brief == BOUNDED_LIVENESS for result in results for remark in result.typed_remarks):
-        gaps += ", or beyond the bounds on rounds and epochs"
+    is_cut = any(remark.brief == BOUNDED_LIVENESS for result in results for remark in result.typed_remarks)
+    notes = {outcome.note for result in results for outcome in result.properties.values()}
+    if is_cut or query.model.spare_bounds_note in notes:
+        gaps += ", or once the election rounds or epochs are used up"
     yield Remark(RemarkKind.NOT_COVERED, f"the suite does not cover {gaps}", gaps)

@@ -95,14 +95,14 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
     screen, report = show(arguments)
     lines, text = screen.splitlines(), " ".join(screen.split())
     assert report["verdict"] == "holds"
-    # The prompt needs a row. A vacuous composition needs four more, because neither qualification may be omitted.
-    assert len(lines) < ROWS + 4 * bool(report["composition"] and report["vacuous"]), screen
+    # The prompt needs a row. A vacuous composition needs five more, because no qualification may be omitted.
+    assert len(lines) < ROWS + 5 * bool(report["composition"] and report["vacuous"]), screen
     assert max(map(len, lines)) <= COLUMNS, screen
     assert not re.search(r"\b(P1s|P2)\b", screen)
     assert ("Bounds:" in screen) == bool(report["bounds"])
 
     holding, vacuous = list_properties(report, verdict="holds"), list_properties(report, vacuous=True)
-    not_covered = " ".join(re.findall(r"Not covered:(.*\n(?:   .*\n)*)", screen))
+    not_covered = " ".join(re.findall(r"Not covered:(?! with other bounds)(.*\n(?:   .*\n)*)", screen))
     assert {LABELS.get(name, name) for name in holding}.isdisjoint(re.findall(r"\w+", not_covered))
 
     marks = {label: mark for mark, label in re.findall(r"^  ([✓!]) .*  (\w+)$", screen, re.MULTILINE)}
@@ -114,8 +114,11 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
         {*list_properties(report)} - {*holding, *named}
     )
     if len(holding) > 2:
-        assert add_numbers(r"[✓!] (\d+) (?:other )?(?:safety|liveness)", text) == len({*holding} - {*named})
-        assert add_numbers(r"(\d+) never exercised", text) == len({*vacuous} - {*named})
+        ticked = " ".join(re.findall(r"^  ✓ \d.*", screen, re.MULTILINE))
+        assert add_numbers(r"(\d+) (?:other )?(?:safety|liveness)", ticked) == len(
+            {*holding} - {*named, *vacuous}
+        )
+        assert add_numbers(r"! The search did not exercise (\d+)", text) == len({*vacuous} - {*named})
     else:
         assert all(name in text for name in holding)
         assert ("Vacuous:" in screen) == bool(vacuous)

@@ -99,6 +99,7 @@ def test_a_pass_combines_the_evidence_of_all_scopes(zabcheck, golden_output):
     assert ET.parse("r.xml").find(".//failure") is None  # noqa: S314 - our own file
     for name in ("r.md", "r.html"):
         assert "vote by vote: holds" in Path(name).read_text(encoding="utf-8")
+    assert "| ! | NoFalseElection | vacuous" in Path("r.md").read_text(encoding="utf-8")
     assert "zabcheck check failover --servers 2" in zabcheck("check", "--verbose").out
     assert zabcheck("replay", "r.json").status == 2
 
@@ -108,11 +109,21 @@ def describe_gaps(scopes):
     return suite.describe_gaps([vars(query.scope) for scope, query in queries if scope in scopes])
 
 
+@pytest.mark.usefixtures("small_suite")
+def test_the_bounds_say_if_no_search_has_all_limits(zabcheck, monkeypatch):
+    no_crash = SuiteScope("no crash", {**COARSE, "crashes": 0, "transactions": 0})
+    monkeypatch.setattr(suite, "SCOPES", (SMALL_SCOPES[1], no_crash))
+    bounds = (
+        "up to 3 servers, 1 write, 1 crash, no partition and no timeout, but never all of these in one search"
+    )
+    assert bounds in " ".join(zabcheck("check").out.split())
+
+
 def test_the_gaps_follow_from_the_scopes():
-    assert describe_gaps(suite.SCOPES).startswith("--quorum; ")
+    assert describe_gaps(suite.SCOPES).startswith("weights and groups (--quorum); ")
     assert describe_gaps(suite.SCOPES).endswith("liveness beyond 3 servers or 2 crashes")
     fewer = [s for s in suite.SCOPES if "observers" not in s.bounds and s.bounds.get("change") != "weight"]
-    assert describe_gaps(fewer).startswith("--observers, --change weight, --quorum; ")
+    assert describe_gaps(fewer).startswith("--observers, --change weight, weights and groups (--quorum); ")
     assert describe_gaps([s for s in suite.SCOPES if s.bounds.get("crashes") != 2]).endswith("or 1 crash")
 
 
