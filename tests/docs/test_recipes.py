@@ -16,9 +16,11 @@ KAZOO_PAGE = (DOCS / "guides/kazoo.md").read_text(encoding="utf-8")
 
 
 def test_every_recipe_and_variant_is_listed() -> None:
-    """The page names the recipes, and links to the reference for their variants."""
-    (sentence,) = re.findall(r"The recipes are ([^.]*)\.", RECIPES_PAGE)
-    assert re.findall(r"`([a-z-]+)`", sentence) == list(RECIPES)
+    """The page describes the recipes and their textbook versions, and links to the reference for their variants."""
+    rows = re.findall(r"^\| `([a-z][a-z-]+)` \| .+ \|(.*)\|$", RECIPES_PAGE, re.MULTILINE)
+    assert [(name, bool(why.strip())) for name, why in rows] == [
+        (name, "as-taught" in shipped(name).variants) for name in RECIPES
+    ]
     reference = (DOCS / "reference/variants.md").read_text(encoding="utf-8")
     sections = dict(re.findall(r"^## `([a-z-]+)`\n([^#]*)", reference, re.MULTILINE))
     listed = {name: re.findall(r"^\| `([a-z-]+)`", sections[name], re.MULTILINE) for name in RECIPES}
@@ -31,10 +33,13 @@ def test_the_custom_recipe_example_holds(tmp_path: Path) -> None:
     assert check(tmp_path / "first.py").verdict == "holds"
 
 
-def test_the_kazoo_example_holds(tmp_path: Path) -> None:
+@pytest.mark.parametrize(("scope", "violated"), [({"losses": 0, "expiries": 0}, None), ({}, "AsExpected")])
+def test_the_counter_example_holds_only_without_faults(tmp_path: Path, scope, violated) -> None:
     (counter,) = re.findall(r"```python\n([^`]*?client.Counter.*?)```", KAZOO_PAGE, re.DOTALL)
     (tmp_path / "counter.py").write_text(counter, encoding="utf-8")
-    assert check(tmp_path / "counter.py", {"losses": 0, "expiries": 0}).verdict == "holds"
+    result = check(tmp_path / "counter.py", scope)
+    assert result.verdict == ("violated" if violated else "holds")
+    assert (result.counterexample and result.counterexample.property) == violated
 
 
 @pytest.mark.slow
