@@ -1,4 +1,4 @@
-"""The list of dependencies, the links and the manual's pictures are up to date."""
+"""The README's excerpts and figures, the list of dependencies, the links and the pictures are up to date."""
 
 from __future__ import annotations
 
@@ -12,9 +12,29 @@ import pytest
 
 from zabcheck.checker import native_available
 from zabcheck.cli.main import main
+from zabcheck.model.zookeeper.presets import suite
 
 ROOT = Path(__file__).parents[2]
 README = (ROOT / "README.md").read_text(encoding="utf-8")
+
+
+def test_the_readme_is_short() -> None:
+    assert len(README.split()) <= 900
+
+
+def test_the_transition_is_an_excerpt_of_the_model() -> None:
+    (code,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
+    source = (ROOT / "model/zookeeper/transitions/faults.py").read_text(encoding="utf-8")
+    pattern = "(?:    .*\n)+".join(map(re.escape, code.split("    ...\n")))
+    assert re.search(pattern, source)
+
+
+def test_the_figures_are_those_of_the_benchmark_and_the_suite() -> None:
+    page = (ROOT / "docs/speed.md").read_text(encoding="utf-8")
+    section = page.partition("## Comparison with TLC")[2].partition("\n## ")[0]
+    ratios = sorted(map(float, re.findall(r" s \| [\d.]+ s \| ([\d.]+)", section)))
+    assert f"{ratios[0]:g} to {ratios[-1]:g} times as fast" in README
+    assert f"{len(suite.SCOPES)} small configurations" in README
 
 
 def test_every_dependency_has_its_reason() -> None:
