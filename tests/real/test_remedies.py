@@ -21,6 +21,8 @@ from tests.real.ensemble import TIMEOUT, Ensemble, installed
 from tests.real.slow_proxy import open_slow_proxy
 from zabcheck import validate
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
+from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
 from zabcheck.traces.results.incident import StallKind
 
@@ -431,11 +433,24 @@ def pause(ensemble, *sids):
 def start_stopped_voter(ensemble, stall, stopped):
     assert ensemble.request_advice(AdviceKind.START_PEER, stall).peers == (stopped,)
     ensemble.start(stopped)
-    # The configuration commits with the first leader, and a change of role may cause another election.
-    deadline = time.monotonic() + TIMEOUT
+    if stall is StallKind.PROMOTION and find_bug("ZOOKEEPER-4685") in list_release_bugs(
+        next(iter(installed()))
+    ):
+        # The guide's second step, for a leader that has mistaken the ACK of the change for that of NEWLEADER.
+        ensemble.wait_for_lines(stopped, b"following - broadcast", 1)
+        if not is_reconfigured_within(ensemble, 10):
+            ensemble.restart(ensemble.leader())
+    assert is_reconfigured_within(ensemble, TIMEOUT), "the reconfiguration is still pending"
+
+
+def is_reconfigured_within(ensemble, seconds):
+    """The configuration commits with the first leader, and a change of role may cause another election."""
+    deadline = time.monotonic() + seconds
     while any(ensemble.folder.glob("s*/zoo.cfg.dynamic.next")) or ensemble.mode(4) == "observer":
-        assert time.monotonic() < deadline, "the reconfiguration is still pending"
+        if time.monotonic() > deadline:
+            return False
         time.sleep(0.3)
+    return True
 
 
 def repair_stalled_election(ensemble):
