@@ -90,6 +90,19 @@ def test_a_recovery_refutes_a_mismatch_in_a_log_that_begins_with_it(tmp_path):
     assert list_suspects(logs, tmp_path) == []
 
 
+@pytest.mark.parametrize(
+    ("is_in_snapshot", "status"), [(True, Status.INCONCLUSIVE), (False, Status.DIVERGED)]
+)
+def test_without_the_end_of_a_recovery_only_a_transactions_mismatch_is_a_divergence(
+    is_in_snapshot, status, tmp_path
+):
+    """At WARN level, a routine restart on a fuzzy snapshot leaves only the mismatch with that snapshot."""
+    log = (logs := serving(ONE + 1))[1]
+    log.lines.clear()
+    mismatch(log, ONE + 5, is_in_snapshot=is_in_snapshot)
+    assert validate(save(logs, tmp_path / "r")).status is status
+
+
 @pytest.mark.parametrize(("has_earlier", "suspects"), [(False, []), (True, [1])])
 def test_a_recovery_that_fails_neither_raises_nor_refutes_a_suspicion(has_earlier, suspects, tmp_path):
     log = (logs := serving(ONE + 1))[1]
