@@ -27,7 +27,7 @@ RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
         (("check", "my model.py"), 1),
         (("check", "my model.py", "--variant", "hasty", "--json", "my run.json"), 2),
         (("check", "--variant=hasty", "--", "my model.py"), 2),
-        (("simulate", "my model.py", "--variant", "hasty", "--walks", "300"), 2),
+        (("simulate", "my model.py", "--variant", "hasty", "--walks", "300"), 4),
         (("replay", "my run.json", "--model", "my model.py"), 1),
         (("refine", "zab", "--servers", "2", "--max-steps", "5"), 1),
         (("validate", "a write.zip"), 3),

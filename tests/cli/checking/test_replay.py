@@ -10,6 +10,7 @@ import pytest
 
 from tests.cli.conftest import TWO_PHASE_COMMIT
 from tests.errors import is_one_error
+from zabcheck.checker.counterexample.recovery import MAX_STATES
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -227,6 +228,7 @@ def retry(state):
 def up(state):
     return state.is_up
 """
+MANY = MAX_STATES + 10
 COUNT_TO = "state.retries = (state.retries + 1) % {}"
 
 
@@ -234,9 +236,9 @@ COUNT_TO = "state.retries = (state.retries + 1) % {}"
     ("on_retry", "status", "note"),
     [
         (COUNT_TO.format(5), 1, None),
-        (COUNT_TO.format(2000), 1, "too many states follow"),
+        (COUNT_TO.format(MANY), 1, "too many states follow"),
         (f"{COUNT_TO.format(5)}; state.is_up = state.retries == 4", 0, "up can become true"),
-        (f"{COUNT_TO.format(2000)}; state.is_up = state.retries == 1999", 0, "too many states follow"),
+        (f"{COUNT_TO.format(MANY)}; state.is_up = state.retries == {MANY - 1}", 0, "too many states follow"),
         ("require_bound(state.retries < 5); state.retries += 1", 3, "a bound can be reached"),
     ],
     ids=["stuck", "stuck in many states", "recovers", "recovers late", "reaches a bound"],
