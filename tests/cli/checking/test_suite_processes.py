@@ -308,6 +308,7 @@ def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, varia
     monkeypatch.setattr(suite, "SCOPES", scopes)
     monkeypatch.setattr(suite, "REQUIRED_GOALS", ())
     monkeypatch.setattr(suite, "GUARANTEES", {})
+    monkeypatch.setattr(suite, "WALK_COUNT", 2)
 
     def run(workers):
         flags = ("--variant", variant) if variant else ()
@@ -317,7 +318,9 @@ def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, varia
     alone, main = run(1), os.getpid()
     monkeypatch.setattr(  # a result that cannot be sent would be computed again in the main process
         "zabcheck.cli.checking.suite.run_and_explain",
-        lambda query, engine: os.getpid() != main and run_and_explain(query, engine),
+        lambda query, engine, **walks: (
+            (walks or os.getpid() != main) and run_and_explain(query, engine, **walks)
+        ),
     )
     assert run(2) == alone
     assert alone[0] == (variant is not None)
