@@ -55,7 +55,7 @@ def test_warns_while_the_search_runs(launch, command):
     ("command", "warnings"),
     [
         ("check two-phase-commit --rms 1..3", 1),
-        ("simulate two-phase-commit --variant hasty", 1),
+        ("simulate two-phase-commit --variant hasty", 0),  # walks do not use the engine
         ("gate", 1),
         ("check two-phase-commit --engine interpreted", 0),
         ("gate chosen.toml", 0),

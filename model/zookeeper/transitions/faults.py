@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
+from zabcheck.checker.dsl.primitives import narrate_change
+from zabcheck.model.formatting import format_zxids
 from zabcheck.model.transaction import ZERO_ZXID
 from zabcheck.model.zookeeper.protocol import election, threads
 from zabcheck.model.zookeeper.protocol import leader as leader_protocol
@@ -73,7 +75,12 @@ def crash_in_snapshot(state: State, leader: int, supporters: tuple[int, ...]) ->
         abstract_election.require_decision(state, leader, leader)
     narrate(lambda: f"server {leader} starts to overwrite its snapshot at {me.tree.zxid} as the new leader")
     crash(state, leader)
-    me.disk.damage_newest_snapshot()
+
+    def describe_loss(before: tuple[Txn, ...], after: tuple[Txn, ...]) -> str:
+        lost = [txn for txn in before if txn not in after]
+        return f"server {leader} loses {format_zxids(lost)} with that snapshot" if lost else ""
+
+    narrate_change(lambda: me.disk.log.txns, me.disk.damage_newest_snapshot, describe_loss)
 
 
 def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:

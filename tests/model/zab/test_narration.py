@@ -50,6 +50,10 @@ SCOPES: dict[str, list[Any]] = {
         zookeeper.Scope(reconfigurations=1, change="remove", change_by="restart", grain="coarse"),
         zookeeper.Scope(release="3.8.0", grain="coarse", discovery="coarse", **SERVING),
         zookeeper.Scope(storage="fine", **SERVING),
+        # An election without a write since the last one overwrites the leader's snapshot.
+        zookeeper.Scope(
+            storage="fine", start="serving", history=1, transactions=0, crashes=9, grain="coarse"
+        ),
         zookeeper.Scope(start="serving", grain="coarse", crashes=0, late_acks=3, transactions=6),
         zookeeper.Scope(election="abstract", grain="coarse", **SERVING),
         zookeeper.Scope(grain="coarse", changed=(("logs_before_ack", False),), **SERVING),
@@ -149,11 +153,14 @@ class StepOracle:
     def check_role(self, transition: str, sid: int, text: str) -> None:
         old, new = (role.name for role in self.read(f"servers[{sid}].role"))
         is_elected = re.search(rf"elect server {sid}|server {sid} elects itself", self.story)
-        self.expect("leads", bool(is_elected or "becomes leader" in text), old != new == "LEADING")
+        if has_crashed := f"server {sid} crashes" in self.story:
+            self.expect("crashes", told=True, happened=old != new == "DOWN")
+        leads = bool(is_elected or "becomes leader" in text) and not has_crashed
+        self.expect("leads", leads, old != new == "LEADING")
         self.expect("resigns", "stops leading" in text, (old, new) == ("LEADING", "LOOKING"))
         if "returns to LOOKING" in text or (old in ("FOLLOWING", "OBSERVING") and new == "LOOKING"):
             self.expect("leaves", "returns to LOOKING" in text, new == "LOOKING")
-        if transition not in ("elect", "join", "connect"):
+        if transition not in ("elect", "crash_in_snapshot", "join", "connect"):
             old, new = self.read(f"servers[{sid}].leader")
             told = re.findall(r"(?:follows|observes) server (\d)", text)
             if told or new not in (old, None):
@@ -168,7 +175,11 @@ class StepOracle:
         self.expect(
             "writes", self.find_zxids("writes {} to disk", text), set(new - old or new_records - old_records)
         )
-        self.expect("removes", self.find_zxids("removes {} from disk", text), set(old - new))
+        self.expect(
+            "removes",
+            self.find_zxids("(?:removes|loses) {} (?:from disk|with that snapshot)", text),
+            set(old - new),
+        )
         unwritten = self.find_zxids("without writing {} to disk", text)
         acknowledged = self.find_zxids("acknowledges {}", text)
         if "its own ACK" in text:
