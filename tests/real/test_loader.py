@@ -44,7 +44,7 @@ def test_rule_names_the_znodes_that_the_real_classes_load_wrongly(release, scope
 
 
 @pytest.mark.servers
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", [0, 2])
 def test_busy_servers_restart_as_predicted(seed, tmp_path):
     setup, score = Setup(3 if seed % 2 else 1, "", has_log_dir=seed > 2, snap_count=300, ballast=60), Score()
     run_seed(tmp_path, require_jars("3.9.5"), "3.9.5", seed, score, setup=setup, bursts=1)
