@@ -211,10 +211,8 @@ def _estimate_state_space(result: CheckResult) -> tuple[Field, ...]:
 
 
 def _describe_suite_size(result: CheckResult) -> Field:
-    states, searches = (
-        format_count(result.distinct_states, "state"),
-        format_count(len(result.suite), "small search"),
-    )
+    states = format_count(result.distinct_states, "state")
+    searches = format_count(len(result.suite), "small search")
     return Field("Searched", f"{states} in {searches}, {format_duration(result.seconds)}")
 
 

@@ -196,10 +196,7 @@ def _list_remarks(
     largest = " and ".join(describe_counts(limits).rsplit(", ", 1))
     if all(suite.find_limits([scope]) != limits for scope in scopes):
         largest += ", but never all of these in one search"
-    yield Remark(
-        RemarkKind.BOUNDS,
-        f"up to {largest}",
-    )
+    yield Remark(RemarkKind.BOUNDS, f"up to {largest}")
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
     for name in query.variants:
