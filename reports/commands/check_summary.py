@@ -94,7 +94,8 @@ def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]
         and vacuous.issuperset(remark.properties)
     }
     shorter = replace(summary, caveats=tuple(field for field in summary.caveats if field not in optional))
-    return choose_layout((summary, shorter)) if optional else summary
+    # If neither fits, omitting the lines gains nothing.
+    return choose_layout((summary, shorter, summary)) if optional else summary
 
 
 def _print_body(console: Console, result: CheckResult) -> None:
