@@ -22,7 +22,8 @@ from zabcheck.traces.results.status import Status
 from zabcheck.traces.rules.disks.loader import predict_load
 
 MAX_BURSTS = 60
-MOVE = re.compile(r"move (.*?) out of its version-2")
+# A server that has failed to start gets the command of a plan; any other gets a sentence.
+MOVE = re.compile(r"\b(?:move|mv) (.*?)(?: out of its version-2| \./data(?!/))")
 SNAPSHOT_NAME = re.compile(r"snapshot\.[0-9a-f]+(?:\.gz|\.snappy)?")
 # The fault that the restarted server's newest snapshot has, and whether the operator applies the remedy first.
 ENDINGS = (
