@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.plan import Procedure, RecoveryPlan
 
-# The terminal that a short report fits.
 LABEL_WIDTH = len("Undecided")
 
 
