@@ -34,23 +34,45 @@ def add_reconfig_stall(
     members: RecordedEnsemble,
     disks: Mapping[int, DiskHistory],
 ) -> Incident:
-    """Return the incident with the stall in which the logs end, if any."""
+    """Return the incident with the stall in which the logs end, or with the servers that leave one undecided."""
     if incident.is_outage:
         stalls = (_find_stalled_election(each, incident, histories, members) for each in histories.values())
         return replace(incident, stall=next(filter(None, stalls), None))
-    pending = find_pending_config(histories, members, disks)
-    return _add_stalled_promotion(incident, histories, pending) if pending else incident
+    config = _find_last_reconfig(histories, members, disks)
+    if config is None or incident.leader is None:
+        return incident
+    leader = histories.get(incident.leader) or ServerHistory(incident.leader)
+    learners = leader.learners.items()
+    observers = {*incident.observers}
+    observers |= {sid for sid, event in learners if isinstance(event, LearnerCame) and event.observer}
+    if find_pending_config(histories, members, disks):
+        incident = _add_stalled_promotion(incident, leader, observers, config)
+    if incident.stall:
+        return incident
+    # A follower that synchronizes activates even a pending configuration, and the leader can miss its ACK of the change
+    # (ZOOKEEPER-4685). Only the observer's new role shows that a promotion has completed.
+    waiting = sorted(observers & config.voters)
+    unaccounted = (UnaccountedServer(sid, UnknownStateReason.STILL_OBSERVING) for sid in waiting)
+    return replace(incident, unaccounted=(*incident.unaccounted, *unaccounted))
 
 
 def find_pending_config(
     histories: Mapping[int, ServerHistory], members: RecordedEnsemble, disks: Mapping[int, DiskHistory]
 ) -> Configuration | None:
-    """Return the last proposed configuration, unless it was committed or a later epoch was established.
+    """Return the last proposed configuration, unless it was committed or a later epoch was established."""
+    configs = members.config_history
+    return _find_last_reconfig(histories, members, disks) if configs and configs.pending else None
 
-    Such an epoch has committed or discarded it. The epoch of a server that does not serve may be only an attempt.
+
+def _find_last_reconfig(
+    histories: Mapping[int, ServerHistory], members: RecordedEnsemble, disks: Mapping[int, DiskHistory]
+) -> Configuration | None:
+    """Return the last proposed configuration, unless a later epoch has committed or discarded it.
+
+    The epoch of a server that does not serve may be only an attempt.
     """
-    pending = members.config_history.pending if members.config_history else None
-    if pending is None:
+    last = members.config_history.configurations[-1] if members.config_history else None
+    if last is None or not last.version.counter:
         return None
     epochs = [get_epoch(disk.last_zxid) for disk in disks.values()]
     for sid, history in histories.items():
@@ -58,7 +80,7 @@ def find_pending_config(
         if history.is_serving:
             files = disks[sid].epoch_files if sid in disks else None
             epochs += (history.disk.epoch, (files and files.current) or 0)
-    return pending if max(epochs, default=0) <= pending.version.epoch else None
+    return last if max(epochs, default=0) <= last.version.epoch else None
 
 
 def list_joiner_votes(history: ServerHistory) -> list[Notified]:
@@ -132,18 +154,12 @@ def _has_exited(history: ServerHistory) -> bool:
 
 
 def _add_stalled_promotion(
-    incident: Incident, histories: Mapping[int, ServerHistory], pending: Configuration
+    incident: Incident, leader: ServerHistory, observers: set[int], pending: Configuration
 ) -> Incident:
     """Add the stall if the leader's pending configuration has a quorum only with servers that still observe.
 
     An observer acknowledges no proposal, and reconnects as a follower as soon as its promotion commits.
     """
-    if incident.leader is None:
-        return incident
-    leader = histories.get(incident.leader) or ServerHistory(incident.leader)
-    learners = leader.learners.items()
-    observers = {*incident.observers}
-    observers |= {sid for sid, event in learners if isinstance(event, LearnerCame) and event.observer}
 
     def is_stalled(running: frozenset[int]) -> bool:
         has_quorum = pending.quorums.contains_quorum

@@ -117,7 +117,7 @@ LOG_THREAD_DIES = edit_logs(
 LATER_EPOCH = write(
     "2", *(f"s{sid}/data/version-2/{name}Epoch" for sid in "234" for name in ("current", "accepted"))
 )
-E, J, S, P = "stalled-election", "joiner-ahead", "sole-voter", "stalled-promotion"
+E, J, S, P, M = "stalled-election", "joiner-ahead", "sole-voter", "stalled-promotion", "missed-promotion-ack"
 
 # The recording, its changes, the kind of stall, the action, and the servers that the action starts.
 CASES = {
@@ -200,6 +200,21 @@ def test_unnamed_learner_leaves_a_promotion_undecided(tmp_path, capsys):
 
 
 @pytest.mark.parametrize(
+    ("name", "changes"),
+    [
+        pytest.param(M, (), id="missed ACK"),
+        pytest.param(M, (CONFIGS,), id="missed ACK, no configs"),
+        pytest.param(M, ("s[124]/**/*",), id="missed ACK, only the leader"),
+        pytest.param(P, (NO_FAILURE,), id="paused voter"),
+    ],
+)
+def test_promotion_is_undecided_while_the_server_observes(name, changes, tmp_path, capsys):
+    code, _, report = run_validate(unpack(name, tmp_path, *changes), capsys)
+    assert (code, report["incident"]["stall"]) == (3, None)
+    assert report["incident"]["unaccounted"] == [{"server": 4, "reason": "still observing"}]
+
+
+@pytest.mark.parametrize(
     ("changes", "doubt"),
     [
         pytest.param((), "pending reconfiguration", id="file"),
@@ -217,7 +232,6 @@ def test_restart_check_names_a_pending_reconfiguration(changes, doubt, tmp_path)
         pytest.param("completed-election", (), id="election"),
         pytest.param("completed-promotion", (), id="promotion"),
         pytest.param("completed-promotion", (CONFIGS,), id="promotion without configs"),
-        pytest.param("stalled-promotion", (NO_FAILURE,), id="promotion in flight"),
         pytest.param(P, (LOGS, LATER_EPOCH, probe_without_zxids), id="promotion of an earlier epoch"),
     ],
 )
