@@ -9,8 +9,11 @@ from xml.etree import ElementTree as ET
 
 import pytest
 
+from tests.traces.outages import save, serving
+from tests.traces.rules.test_logged_digests import ONE, mismatch
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import list_unchecked_guarantees, parse_expectation
+from zabcheck.testing.recording_fixture import RecordingFixture
 
 ROOT = Path(__file__).parents[2]
 BOTH = "(unchecked: CommittedSurvives, UncommittedDiscarded)"
@@ -85,3 +88,14 @@ def test_only_holds_requires_the_guarantees(status, properties, unchecked, statu
     expectations = (parse_expectation("validate", form) for form in ("holds", "healthy", "conforms"))
     assert tuple(each.evaluate(result)[0] for each in expectations) == statuses
     assert list_unchecked_guarantees(result) == unchecked
+
+
+@pytest.mark.usefixtures("project")
+def test_suspected_divergence_does_not_conform():
+    log = (logs := serving(ONE + 1))[1]
+    log.lines.clear()
+    mismatch(log, ONE + 5, is_in_snapshot=True)
+    status, cell, _ = run_gate(save(logs, Path("suspect")), "conforms")
+    assert (status, cell["status"]) == (3, "undecided")
+    with pytest.raises(pytest.fail.Exception, match="digest mismatch"):
+        RecordingFixture(Path("suspect"), {}).conforms()

@@ -10,6 +10,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.result import PropertyLabels
 from zabcheck.model.properties import MODEL_GLOSSARY, STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.humanize import format_count
+from zabcheck.traces.results.status import SAFETY_DOUBTS
 
 if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Status
@@ -43,6 +44,7 @@ _DESCRIPTIONS = {
 }
 # The overall statuses of a recording that only the expectation of a violation accepts.
 _UNSAFE_STATUSES = ("data loss", "diverged", "violation")
+_SAFETY_DOUBTS = tuple(kind.name.lower() for kind in SAFETY_DOUBTS)
 # Property statuses whose JSON value does not read well in a sentence.
 _STATUS_WORDING = {"not decidable": "not checked (no evidence in the recording)"}
 
@@ -134,7 +136,8 @@ class Expectation:
             return "failed", description
         if result["verdict"] == "inconclusive" and status != "healthy":
             return "undecided", result["reason"]
-        if requires_health and status == "inconclusive":
+        kinds = {problem["kind"] for problem in result.get("problems", ())}
+        if (requires_health and status == "inconclusive") or not kinds.isdisjoint(_SAFETY_DOUBTS):
             return "undecided", result["headline"]
         if self._requires_guarantees and any(
             result["properties"].get(name) != "holds" for name in STATEMENT_BY_GUARANTEE

@@ -22,7 +22,7 @@ from zabcheck.reports.text.recovery import list_restart_risks
 from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
 from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_copy_warning
-from zabcheck.traces.results.status import Status
+from zabcheck.traces.results.status import SAFETY_DOUBTS, Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -109,7 +109,8 @@ class RecordingFixture:
         """Assert that the recording conforms, without data loss or divergence. An outage only causes a warning."""
         outcome = self.outcome
         is_unsafe = outcome.status in (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
-        if is_unsafe or (outcome.verdict != "conforms" and outcome.status is not Status.HEALTHY):
+        has_doubt = any(problem.kind in SAFETY_DOUBTS for problem in outcome.problems)
+        if is_unsafe or has_doubt or (outcome.verdict != "conforms" and outcome.status is not Status.HEALTHY):
             has_model = self._options.get("model") is not None
             condition = "to the model" if has_model else "without data loss or divergence"
             self._fail(f"the recording to conform {condition}", undecided=not is_unsafe)

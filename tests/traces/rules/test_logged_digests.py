@@ -1,6 +1,7 @@
 """A logged digest mismatch stands until a tree from a leader that is no suspect refutes it."""
 
 import shutil
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -91,16 +92,30 @@ def test_a_recovery_refutes_a_mismatch_in_a_log_that_begins_with_it(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("is_in_snapshot", "status"), [(True, Status.INCONCLUSIVE), (False, Status.DIVERGED)]
+    ("report", "status"),
+    [
+        pytest.param(partial(mismatch, is_in_snapshot=True), Status.INCONCLUSIVE, id="snapshot"),
+        pytest.param(mismatch, Status.DIVERGED, id="transaction"),
+        pytest.param(summarize, Status.DIVERGED, id="summary"),
+    ],
 )
-def test_without_the_end_of_a_recovery_only_a_transactions_mismatch_is_a_divergence(
-    is_in_snapshot, status, tmp_path
-):
+def test_without_the_end_of_a_recovery_only_a_transactions_mismatch_is_a_divergence(report, status, tmp_path):
     """At WARN level, a routine restart on a fuzzy snapshot leaves only the mismatch with that snapshot."""
     log = (logs := serving(ONE + 1))[1]
     log.lines.clear()
-    mismatch(log, ONE + 5, is_in_snapshot=is_in_snapshot)
+    report(log, ONE + 5)
     assert validate(save(logs, tmp_path / "r")).status is status
+
+
+@pytest.mark.parametrize(("later", "suspects"), [(summarize, []), (mismatch, [1])])
+def test_a_leaders_wrong_digest_excuses_no_later_mismatch(later, suspects, tmp_path):
+    """A summary continues the mismatches that began with the leader's. A new report follows a match."""
+    logs = serving(ONE + 1)
+    for log in logs.values():
+        mismatch(log, ONE + 5)
+    logs[1].second += 1000
+    later(logs[1], ONE + 9)
+    assert list_suspects(logs, tmp_path) == suspects
 
 
 @pytest.mark.parametrize(("has_earlier", "suspects"), [(False, []), (True, [1])])
@@ -150,16 +165,17 @@ def test_a_snap_passes_on_the_suspicion_of_its_leader(is_passed_on, suspects, tm
 
 
 @pytest.mark.parametrize(
-    ("snapshot", "has_digests", "has_led", "status"),
+    ("snapshot", "has_digests", "has_led", "is_warn", "stands"),
     [
-        (6, True, False, Status.HEALTHY),
-        (3, True, False, Status.DIVERGED),
-        (6, False, False, Status.DIVERGED),
-        (6, True, True, Status.DIVERGED),
+        pytest.param(ONE + 6, True, False, False, False, id="later"),
+        pytest.param(ONE + 3, True, False, False, True, id="earlier"),
+        pytest.param(ONE + 6, False, False, False, True, id="without digests"),
+        pytest.param(ONE + 6, True, True, False, True, id="with its own digests"),
+        pytest.param(ONE + 6, True, False, True, False, id="WARN log"),
+        pytest.param(TWO + 1, True, True, True, True, id="WARN log with its own digests"),
     ],
-    ids=["later", "earlier", "without digests", "with its own digests"],
 )
-def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, status, tmp_path):
+def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, is_warn, stands, tmp_path):
     leader, logs = Leader(has_digests=has_digests), serving(ONE + 1)
     for index in range(9):
         leader.commit(leader.create(f"/a{index}"))
@@ -167,14 +183,30 @@ def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, sta
     if has_led:
         elect(logs, 1, 2)
         leader.start_epoch(ONE + 9)
-        leader.commit(leader.create("/b"))
+        for path in ("/b", "/c"):
+            leader.commit(leader.create(path))
+    if is_warn:
+        logs[1].lines = [line.replace("INFO", "WARN") for line in logs[1].lines if "igest" in line]
     folder = save(logs, tmp_path / "r")
     for sid in logs:
         leader.write_log(home := folder / f"s{sid}", leader.records)
-        leader.write_snapshot(home, ONE + snapshot)
+        leader.write_snapshot(home, snapshot)
         for name in ("acceptedEpoch", "currentEpoch"):
             write_file(home, name, b"2" if has_led else b"1")
-    assert validate(folder).status is status
+    assert validate(folder).status is (Status.DIVERGED if stands else Status.HEALTHY)
+
+
+def test_a_standalone_server_does_not_refute_its_mismatch_with_its_own_digests(tmp_path):
+    leader, log = Leader(), serving(ONE + 1)[1]
+    for index in range(9):
+        leader.commit(leader.create(f"/a{index}"))
+    leader.write_log(tmp_path, leader.records)
+    leader.write_snapshot(tmp_path, ONE + 6)
+    log.lines.clear()
+    log.say("QuorumPeerMain", "Either no config or no quorum defined in config, running in standalone mode")
+    mismatch(log, ONE + 5)
+    (tmp_path / "zookeeper.log").write_text("\n".join(log.lines))
+    assert validate(tmp_path).status is Status.DIVERGED
 
 
 @pytest.mark.parametrize("name", ["routine-snap", "plain-restart"])
