@@ -107,8 +107,15 @@ class Ensemble:
         output.close()
 
     def kill(self, sid: int) -> None:
+        """Kill a server, as if not between the creation of a log and the write of its header.
+
+        ZooKeeper does not start on an empty log, and no test expects that second fault.
+        """
         self.processes[sid].send_signal(signal.SIGKILL)
         self.processes.pop(sid).wait()
+        for log in self.folder.glob(f"s{sid}/*/version-2/log.*"):
+            if log.is_file() and not log.stat().st_size:
+                log.unlink()
 
     def stop(self) -> None:
         for process in self.processes.values():
