@@ -165,17 +165,17 @@ def test_a_snap_passes_on_the_suspicion_of_its_leader(is_passed_on, suspects, tm
 
 
 @pytest.mark.parametrize(
-    ("snapshot", "has_digests", "has_led", "is_warn", "stands"),
+    ("snapshot", "has_digests", "has_led", "is_warn", "status"),
     [
-        pytest.param(ONE + 6, True, False, False, False, id="later"),
-        pytest.param(ONE + 3, True, False, False, True, id="earlier"),
-        pytest.param(ONE + 6, False, False, False, True, id="without digests"),
-        pytest.param(ONE + 6, True, True, False, True, id="with its own digests"),
-        pytest.param(ONE + 6, True, False, True, False, id="WARN log"),
-        pytest.param(TWO + 1, True, True, True, True, id="WARN log with its own digests"),
+        pytest.param(ONE + 6, True, False, False, Status.HEALTHY, id="later"),
+        pytest.param(ONE + 3, True, False, False, Status.DIVERGED, id="earlier"),
+        pytest.param(ONE + 6, False, False, False, Status.DIVERGED, id="without digests"),
+        pytest.param(ONE + 6, True, True, False, Status.DIVERGED, id="with its own digests"),
+        pytest.param(ONE + 6, True, False, True, Status.HEALTHY, id="WARN log"),
+        pytest.param(TWO + 1, True, True, True, Status.INCONCLUSIVE, id="WARN log with its own digests"),
     ],
 )
-def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, is_warn, stands, tmp_path):
+def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, is_warn, status, tmp_path):
     leader, logs = Leader(has_digests=has_digests), serving(ONE + 1)
     for index in range(9):
         leader.commit(leader.create(f"/a{index}"))
@@ -193,7 +193,7 @@ def test_a_later_snapshot_refutes_a_mismatch(snapshot, has_digests, has_led, is_
         leader.write_snapshot(home, snapshot)
         for name in ("acceptedEpoch", "currentEpoch"):
             write_file(home, name, b"2" if has_led else b"1")
-    assert validate(folder).status is (Status.DIVERGED if stands else Status.HEALTHY)
+    assert validate(folder).status is status
 
 
 def test_a_standalone_server_does_not_refute_its_mismatch_with_its_own_digests(tmp_path):
