@@ -6,11 +6,15 @@ import re
 import threading
 from random import Random
 from typing import TYPE_CHECKING, Any
+from unittest import mock
 
 import pytest
+from kazoo.protocol.connection import _CONNECTION_DROP
+from kazoo.protocol.serialization import Exists
 
 from zabcheck.api import validate
 from zabcheck.checker.errors import UsageError
+from zabcheck.conformance.recipes.driver import create_client, stop_client
 from zabcheck.conformance.recipes.workload import RecipeWorkload, WorkloadResult
 from zabcheck.model import RECIPES, shipped
 from zabcheck.model.recipes.requests import Belief, Create, Delete, MySession, Say, Use
@@ -52,6 +56,21 @@ def test_recipes_conform_and_leave_nothing(
     assert validate(tmp_path).verdict == "conforms"
     client.chroot = ""
     assert not [node for node in client.get_children("/") if node.startswith("zabcheck-")]
+
+
+def test_xids_continue_after_a_reconnection(shared_server: ServerProcess) -> None:
+    """Apache ZooKeeper can answer a request with the commit of an earlier write that has the same xid."""
+    client = create_client(shared_server.hosts)
+    client.start()
+    try:
+        connection = client._connection  # noqa: SLF001
+        with mock.patch.object(connection, "_submit", wraps=connection._submit) as submit:  # noqa: SLF001
+            client.exists("/")
+            client._call(_CONNECTION_DROP, None)  # noqa: SLF001
+            client.retry(client.exists, "/")
+    finally:
+        stop_client(client)
+    assert [call.args[2] for call in submit.call_args_list if isinstance(call.args[0], Exists)] == [1, 2]
 
 
 def raises_error(_me: Any, _scope: Any) -> Generator[Any, Any, None]:

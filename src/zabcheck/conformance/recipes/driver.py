@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from kazoo import exceptions
 from kazoo.client import KazooClient, KazooState
 from kazoo.handlers.threading import KazooTimeoutError
-from kazoo.protocol.connection import _CONNECTION_DROP, _SESSION_EXPIRED
+from kazoo.protocol.connection import _CONNECTION_DROP, _SESSION_EXPIRED, ConnectionHandler
 from kazoo.protocol.states import Callback
 
 from zabcheck.checker import UsageError
@@ -68,6 +68,24 @@ class _RecipeCancelled(Exception):  # noqa: N818 - not an error
     """Raised in a recipe's thread to stop the recipe at its next request."""
 
 
+class _ContinuingXids(ConnectionHandler):  # type: ignore[misc]
+    """A connection whose xids continue after a reconnection, as in the Java client (``ClientCnxn.getXid``).
+
+    kazoo sets them back to 0. Apache ZooKeeper tells a session's requests apart only by xid, so it could answer a new
+    write or ``sync`` with the commit of a write from the earlier connection, and then answer it again.
+    """
+
+    _last_xid = 0
+
+    @property
+    def _xid(self) -> int:
+        return self._last_xid
+
+    @_xid.setter
+    def _xid(self, xid: int) -> None:
+        self._last_xid = xid or self._last_xid
+
+
 def create_client(hosts: str, timeout: float = SESSION_TIMEOUT, **options: Any) -> KazooClient:
     """Create an unstarted kazoo client that retries forever.
 
@@ -76,11 +94,13 @@ def create_client(hosts: str, timeout: float = SESSION_TIMEOUT, **options: Any) 
     """
     retries = {"connection_retry": RETRY_POLICY, "command_retry": RETRY_POLICY}
     try:
-        return KazooClient(hosts, timeout=timeout, logger=SILENT_LOGGER, **retries, **options)
+        client = KazooClient(hosts, timeout=timeout, logger=SILENT_LOGGER, **retries, **options)
     except ValueError as error:
         raise UsageError(
             f"invalid connect string '{hosts}'", hint="use HOST:PORT pairs, such as a:2181,b:2181"
         ) from error
+    client._connection.__class__ = _ContinuingXids  # noqa: SLF001 - kazoo has no option for this
+    return client
 
 
 def start_client(client: KazooClient, cancelled: threading.Event) -> None:

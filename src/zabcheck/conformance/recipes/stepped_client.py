@@ -160,21 +160,16 @@ class SteppedClient:
         """Break the connection and reconnect to ``address``, keeping the session but no watches.
 
         With ``reports_loss``, the recipe's next wait for an event raises ConnectionLoss.
-
-        kazoo restarts its xids on each connection. Apache ZooKeeper distinguishes a session's writes only by xid, and
-        could answer a new write with the result of an earlier one still in flight. The xids therefore continue here,
-        as in the Java client (``ClientCnxn.getXid``).
         """
         self._client.set_hosts(address)
         self._address = address
         connection = self._client._connection  # noqa: SLF001 - kazoo has no API for dropping a connection
-        old_socket, xid = connection._socket, connection._xid  # noqa: SLF001
+        old_socket = connection._socket  # noqa: SLF001
         old_socket.shutdown(socket.SHUT_RDWR)
         wait_until(
             lambda: self._client.connected and connection._socket is not old_socket,  # noqa: SLF001
             f"{self.name} did not reconnect",
         )
-        connection._xid = xid  # noqa: SLF001
         self._events = queue.SimpleQueue()
         if reports_loss:
             self._events.put(CONNECTION_LOSS)
