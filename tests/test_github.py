@@ -71,6 +71,7 @@ def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> Non
             "sanitize",
             "gate",
             "lint-macos",
+            "check",
         ],
         "python": [supported[0], supported[-1]],
     }

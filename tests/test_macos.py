@@ -93,6 +93,7 @@ def test_the_tutorial_checks_replays_and_gates():
 def test_the_tutorial_kills_a_running_leader():
     steps = dropwhile(lambda step: not step[0].startswith("zabcheck run"), walk_page(TUTORIAL))
     (start, _), (write, _), validation = steps
+    assert start in dict(walk_page("README.md"))  # no other test runs that command of the README
     port = str(free_ports(3)[0])
     command = [sys.executable, "-m", *shlex.split(start), "--client-port", port]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL) as ensemble:

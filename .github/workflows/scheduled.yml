@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-all, test-refinement, fuzz, test-simulation, test-walks, sanitize, gate, lint-macos]
+        target: [test-all, test-refinement, fuzz, test-simulation, test-walks, sanitize, gate, lint-macos, check]
         python: ["3.11", "3.15"] # the oldest and the newest supported
     runs-on: ubuntu-24.04
     container: python:${{ matrix.python }}-bookworm

@@ -30,7 +30,7 @@ NOT_RUN = {  # with the reason
     "pip install *": "needs a package index",
     "sudo apt-get install *": "needs a package index",
     ".venv-dev/bin/pip install *": "needs a package index",
-    "make *": "installs packages; .ci/run covers it",
+    "make *": "installs packages; .ci/run or the nightly workflow runs it",
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",
     ". .venv/bin/activate": "a shell builtin",

@@ -12,6 +12,7 @@ from urllib.request import Request, urlopen
 import pytest
 
 from tests.cli.conftest import ROOT, TWO_PHASE_COMMIT
+from tests.docs.test_commands import PAGES, list_commands
 
 if TYPE_CHECKING:
     import subprocess
@@ -50,6 +51,16 @@ def test_serves_until_signalled(start: Callable[..., subprocess.Popen[str]], sig
         process.send_signal(signum)
         out, err = process.communicate(timeout=60)
     assert (process.returncode, out, err) == (0, "", "zabcheck: explorer stopped\n")
+
+
+@pytest.mark.slow
+def test_the_readmes_command_serves_its_model(start):
+    (command,) = (line for line, _ in list_commands(PAGES["README.md"]) if " explore " in line)
+    with start(*command.split()[1:], "--port", "0") as process:
+        about = fetch_about(read_url(process))
+        process.send_signal(signal.SIGINT)
+        process.communicate(timeout=60)
+    assert (process.returncode, about["title"].partition(",")[0]) == (0, "failover")
 
 
 def test_opens_the_counterexample_of_a_result(
