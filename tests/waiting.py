@@ -14,9 +14,9 @@ def wait_until(condition, description):
         time.sleep(0.01)
 
 
-def wait_until_logged(home, path):
-    """Wait until the server in the directory ``home`` has written a transaction on the znode ``path``."""
+def wait_until_logged(home, text):
+    """Wait until the server in the directory ``home`` has written a transaction that contains ``text``."""
     wait_until(
-        lambda: any(path.encode() in log.read_bytes() for log in home.glob("data/version-2/log.*")),
-        f"{path} is in the transaction log of {home.name}",
+        lambda: any(text.encode() in log.read_bytes() for log in home.glob("data/version-2/log.*")),
+        f"{text} is in the transaction log of {home.name}",
     )

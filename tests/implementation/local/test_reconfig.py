@@ -11,7 +11,7 @@ from kazoo.client import KazooClient
 
 from tests.implementation.changing import SETTINGS, SUPER, ReconfigCampaign
 from tests.real.ensemble import folders
-from tests.waiting import wait_until
+from tests.waiting import wait_until, wait_until_logged
 from zabcheck import validate
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.config.config_string import encode_configuration
@@ -78,8 +78,11 @@ def connect(layout, sid):
 
 def propose_voter(ensemble, client, leader, line):
     client.reconfig_async(line.replace("observer", "participant"), None, None, -1)
-    pending = dynamic_files.get_next_config_path(ensemble.layout.home(leader) / "zoo.cfg")
+    home = ensemble.layout.home(leader)
+    pending = dynamic_files.get_next_config_path(home / "zoo.cfg")
     wait_until(pending.exists, "the change is proposed")
+    # A leader that dies before it logs the change causes reconfig-joiner-ahead, which has no remedy.
+    wait_until_logged(home, pending.read_text())
 
 
 def promote_without_follower(ensemble, lines):
