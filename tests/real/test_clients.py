@@ -30,6 +30,9 @@ pytestmark = [
 ]
 
 KILL = "kill the leader\n"
+# In ticks. If a client writes during a failover, ZOOKEEPER-4685 can delay the new leader by this much.
+# The sessions of Recipes.java must outlast that, and a server grants them at most 20 ticks.
+INIT_LIMIT = 5
 SOURCES = Path(__file__).parent / "clients"
 # Where `make test-clients` installs clients.
 INSTALLED = user_cache_path("zabcheck") / "clients"
@@ -53,7 +56,12 @@ def ensembles(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[MixedEn
     try:
         for software in (OURS, "installed"):
             layout = EnsembleLayout(
-                folder / software, client_port=free_ports(3)[0], tick=1000, release="3.8.0", direct=True
+                folder / software,
+                client_port=free_ports(3)[0],
+                tick=1000,
+                init_limit=INIT_LIMIT,
+                release="3.8.0",
+                direct=True,
             )
             started.append(MixedEnsemble(layout, dict.fromkeys(layout.sids, software)))
             started[-1].start()

@@ -68,7 +68,7 @@ public class Recipes {
     }
 
     static CuratorFramework client(String hosts) throws Exception {
-        CuratorFramework client = CuratorFrameworkFactory.newClient(hosts, 10000, 10000, new ExponentialBackoffRetry(200, 7));
+        CuratorFramework client = CuratorFrameworkFactory.newClient(hosts, 20000, 20000, new ExponentialBackoffRetry(200, 7));
         client.start();
         check(client.blockUntilConnected(TIMEOUT, TimeUnit.SECONDS), "it connects");
         return client;
