@@ -158,7 +158,7 @@ SYMPTOMS = {
         explanation="no heartbeat arrived within the session timeout",
         advice="CHECK_CLIENT", is_uniform=True, is_frequent=True,
         messages=(Message("ZooKeeperServer", "Expiring session 0x"),)),
-    "not serving": Symptom("client connection without service", Impact.CONSEQUENCE,
+    "not serving": Symptom("unserved client connection", Impact.CONSEQUENCE,
         explanation="a client connected while the server had no leader",
         advice="CHECK_QUORUM", is_uniform=True, is_frequent=True,
         exceptions=("ZooKeeperServer not running", "ZK down")),
