@@ -193,6 +193,13 @@ def test_stall_is_an_outage_with_safe_advice(name, changes, kind, action, starte
     assert not advice["start_order"]
 
 
+@pytest.mark.parametrize(
+    ("name", "status"), [("reference-joiner-ahead", "outage"), ("missed-newleader-ack", "healthy")]
+)
+def test_a_stall_is_an_outage_only_while_it_lasts(name, status, capsys):
+    assert run_validate(BUGS / f"{name}.tar.gz", capsys)[2]["status"] == status
+
+
 def test_unnamed_learner_leaves_a_promotion_undecided(tmp_path, capsys):
     code, text, _ = run_validate(unpack(P, tmp_path, ROTATED, UNNAMED_LEARNER), capsys)
     assert code == 3

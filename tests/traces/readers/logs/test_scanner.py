@@ -147,7 +147,8 @@ def test_ways_to_save_a_log(save):
     check(save(relaid(add_traffic(5), "upstream")), [5])
 
 
-ARCHIVES_WITH_LOGS = sorted({*DATA.rglob("*.tar.*")} - {DATA / "bugs/unlinked-child.tar.gz"})
+WITHOUT_LOGS = {DATA / "bugs/unlinked-child.tar.gz", DATA / "bugs/reference-joiner-ahead.tar.gz"}
+ARCHIVES_WITH_LOGS = sorted({*DATA.rglob("*.tar.*")} - WITHOUT_LOGS)
 
 
 @pytest.mark.slow
