@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_epoch, pack_zxid
 from zabcheck.traces.event import LearnerCame, LearnerLost, Looking, Started
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS, EXIT_SECONDS
 from zabcheck.traces.history.server import ServerHistory, State
@@ -50,10 +50,33 @@ def add_reconfig_stall(
     if incident.stall:
         return incident
     # A follower that synchronizes activates even a pending configuration, and the leader can miss its ACK of the change
-    # (ZOOKEEPER-4685). Only the observer's new role shows that a promotion has completed.
+    # (ZOOKEEPER-4685). So the configuration files do not show that a promotion has completed.
+    observers |= _find_possible_observers(config, leader, histories, members, disks)
     waiting = sorted(observers & config.voters)
     unaccounted = (UnaccountedServer(sid, UnknownStateReason.STILL_OBSERVING) for sid in waiting)
     return replace(incident, unaccounted=(*incident.unaccounted, *unaccounted))
+
+
+def _find_possible_observers(
+    config: Configuration,
+    leader: ServerHistory,
+    histories: Mapping[int, ServerHistory],
+    members: RecordedEnsemble,
+    disks: Mapping[int, DiskHistory],
+) -> set[int]:
+    """Return the servers that observed before ``config``, unless they have followed since or it was committed.
+
+    A tree has only committed transactions, and an observer receives no others.
+    """
+    earlier = members.config_history.get_configs_before(config.version) if members.config_history else ()
+    roles = {sid: "observing" for previous in earlier[-1:] for sid in previous.observers}
+    roles |= {sid: role for sid, history in histories.items() if (role := history.last_served.role)}
+    observers = {sid for sid, role in roles.items() if role == "observing"}
+    committed = [disk.last_zxid if sid in observers else disk.snapshot_zxid for sid, disk in disks.items()]
+    committed += (history.probe.zxid or 0 for history in histories.values() if history.probe)
+    if max(committed, default=0) >= pack_zxid(config.version):
+        return set()
+    return observers - leader.find_learners(LearnerCame).keys()
 
 
 def find_pending_config(

@@ -93,6 +93,7 @@ UNRESOLVED = edit_logs("ConnectException: Connection refused", "UnknownHostExcep
 ROTATED = edit_logs(r"(?s)\A.*?(?=2026-12-31 10:29:02)", "", 3)
 # Releases before 3.7 lack this line.
 UNNAMED_LEARNER = edit_logs(r".*closing socket to learner.*\n", "", 3)
+UNLOGGED_LEARNERS = edit_logs(r".*Follower sid: 4.*\n", "")
 WARNINGS_ONLY = edit_logs(r"(?m)^\S+( \S+)? INFO .*\n", "")
 NOT_SERVING = write(
     "This ZooKeeper instance is not currently serving requests\n", "s1/srvr.txt", "s2/srvr.txt", "s4/srvr.txt"
@@ -213,6 +214,8 @@ def test_unnamed_learner_leaves_a_promotion_undecided(tmp_path, capsys):
         pytest.param(M, (CONFIGS,), id="missed ACK, no configs"),
         pytest.param(M, ("s[124]/**/*",), id="missed ACK, only the leader"),
         pytest.param(P, (NO_FAILURE,), id="paused voter"),
+        pytest.param(P, (ROTATED, "s4/zookeeper.log"), id="no log of its role"),
+        pytest.param(M, (stop(4), UNLOGGED_LEARNERS), id="stopped observer"),
     ],
 )
 def test_promotion_is_undecided_while_the_server_observes(name, changes, tmp_path, capsys):
@@ -239,6 +242,9 @@ def test_restart_check_names_a_pending_reconfiguration(changes, doubt, tmp_path)
         pytest.param("completed-election", (), id="election"),
         pytest.param("completed-promotion", (), id="promotion"),
         pytest.param("completed-promotion", (CONFIGS,), id="promotion without configs"),
+        pytest.param("completed-promotion", ("s4/**/*",), id="promotion in the leader's log"),
+        pytest.param("completed-promotion", ("s4/*.log", UNLOGGED_LEARNERS), id="promotion on its disk"),
+        pytest.param("completed-promotion", (DISKS, UNLOGGED_LEARNERS), id="promotion in its log"),
         pytest.param(P, (LOGS, LATER_EPOCH, probe_without_zxids), id="promotion of an earlier epoch"),
     ],
 )
