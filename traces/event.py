@@ -417,6 +417,8 @@ class Alarm(Base, tag="alarm"):
     """For a digest mismatch: the transaction after which the digests differed. For a snapshot: that in its name."""
     is_resolved: bool = False
     """For a digest mismatch: true if the line was logged because the digests matched again."""
+    is_in_recovery: bool = False
+    """For a digest mismatch: true if the line shows that the server was loading its data at startup."""
 
 
 class Configured(Base, tag="configured"):

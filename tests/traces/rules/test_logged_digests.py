@@ -6,13 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.traces.outages import save, serving
+from tests.traces.outages import ServerLog, save, serving
 from tests.traces.replica_files import Leader, write_file
 from zabcheck import validate
 from zabcheck.traces.results.status import ProblemKind, Status
 
 RECORDINGS = Path(__file__).parents[2] / "data/busy"
 ONE, TWO, THREE = (epoch << 32 for epoch in (1, 2, 3))
+STANDALONE = "Either no config or no quorum defined in config, running in standalone mode"
 
 
 def mismatch(log, zxid, *, is_in_snapshot=False):
@@ -21,8 +22,9 @@ def mismatch(log, zxid, *, is_in_snapshot=False):
         log.say("DataTree", f"First digest mismatch on txn: 1,2,{zxid},3,1")
 
 
-def summarize(log, zxid):
-    log.say("RateLogger", f"[5 times] Message: Digests are not matching. Value is Zxid. Last value:{zxid}")
+def summarize(log, zxid, thread="main"):
+    text = f"[5 times] Message: Digests are not matching. Value is Zxid. Last value:{zxid}"
+    log.say("RateLogger", text, thread=thread)
 
 
 def restart(log, zxid, while_loading=lambda: None, digest=1):
@@ -118,6 +120,54 @@ def test_a_leaders_wrong_digest_excuses_no_later_mismatch(later, suspects, tmp_p
     assert list_suspects(logs, tmp_path) == suspects
 
 
+@pytest.mark.parametrize(("last", "suspects"), [(7, []), (8, [1])])
+def test_a_leaders_wrong_digests_excuse_no_mismatch_that_outlasts_them(last, suspects, tmp_path):
+    logs = serving(ONE + 1)
+    for sid in (1, 3):
+        mismatch(logs[sid], ONE + 5)
+    summarize(logs[3], ONE + 7)
+    logs[1].second += 1000
+    summarize(logs[1], ONE + last)
+    assert list_suspects(logs, tmp_path) == suspects
+
+
+@pytest.mark.parametrize(("zxid", "suspects"), [(TWO + 1, []), (ONE + 9, [1])])
+def test_a_leader_has_computed_only_the_digests_of_its_epoch(zxid, suspects, tmp_path):
+    elect(logs := serving(ONE + 1), 1, 2)
+    summarize(logs[1], zxid)
+    assert list_suspects(logs, tmp_path) == suspects
+
+
+@pytest.mark.parametrize(
+    ("is_standalone", "mismatch_thread", "match_thread", "status"),
+    [
+        (False, "main", "main", None),
+        (False, "main", "CommitProcessor:1", Status.INCONCLUSIVE),
+        (False, "CommitProcessor:1", "CommitProcessor:1", None),
+        (True, "main", "main", None),
+        (True, "main", "SyncThread:0", Status.DIVERGED),
+        (True, "SyncThread:0", "SyncThread:0", None),
+    ],
+)
+def test_a_write_does_not_clear_the_recovery_of_a_server_that_may_lead(
+    is_standalone, mismatch_thread, match_thread, status, tmp_path
+):
+    """In a WARN log, only the thread tells a replayed transaction from a new one."""
+    log = ServerLog(1)
+    if is_standalone:
+        log.say("QuorumPeerMain", STANDALONE)
+    log.say(
+        "RateLogger",
+        f"Message:Digests are not matching. Value is Zxid. Value:{ONE + 5}",
+        thread=mismatch_thread,
+    )
+    log.say("DataTree", f"First digest mismatch on txn: 1,2,{ONE + 5},3,1", thread=mismatch_thread)
+    summarize(log, ONE + 9, match_thread)
+    (tmp_path / "zookeeper.log").write_text("".join(log.lines).replace("INFO", "WARN"))
+    statuses = [each.status for each in validate(tmp_path).problems if "DIGEST" in each.kind.name]
+    assert statuses == ([status] if status else [])
+
+
 @pytest.mark.parametrize(("has_earlier", "suspects"), [(False, []), (True, [1])])
 def test_a_recovery_that_fails_neither_raises_nor_refutes_a_suspicion(has_earlier, suspects, tmp_path):
     log = (logs := serving(ONE + 1))[1]
@@ -203,7 +253,7 @@ def test_a_standalone_server_does_not_refute_its_mismatch_with_its_own_digests(t
     leader.write_log(tmp_path, leader.records)
     leader.write_snapshot(tmp_path, ONE + 6)
     log.lines.clear()
-    log.say("QuorumPeerMain", "Either no config or no quorum defined in config, running in standalone mode")
+    log.say("QuorumPeerMain", STANDALONE)
     mismatch(log, ONE + 5)
     (tmp_path / "zookeeper.log").write_text("\n".join(log.lines))
     assert validate(tmp_path).status is Status.DIVERGED
