@@ -16,10 +16,10 @@ ONE, TWO, THREE = (epoch << 32 for epoch in (1, 2, 3))
 STANDALONE = "Either no config or no quorum defined in config, running in standalone mode"
 
 
-def mismatch(log, zxid, *, is_in_snapshot=False):
-    log.say("RateLogger", f"Message:Digests are not matching. Value is Zxid. Value:{zxid}")
+def mismatch(log, zxid, *, is_in_snapshot=False, thread="main"):
+    log.say("RateLogger", f"Message:Digests are not matching. Value is Zxid. Value:{zxid}", thread=thread)
     if not is_in_snapshot:
-        log.say("DataTree", f"First digest mismatch on txn: 1,2,{zxid},3,1")
+        log.say("DataTree", f"First digest mismatch on txn: 1,2,{zxid},3,1", thread=thread)
 
 
 def summarize(log, zxid, thread="main"):
@@ -156,12 +156,7 @@ def test_a_write_does_not_clear_the_recovery_of_a_server_that_may_lead(
     log = ServerLog(1)
     if is_standalone:
         log.say("QuorumPeerMain", STANDALONE)
-    log.say(
-        "RateLogger",
-        f"Message:Digests are not matching. Value is Zxid. Value:{ONE + 5}",
-        thread=mismatch_thread,
-    )
-    log.say("DataTree", f"First digest mismatch on txn: 1,2,{ONE + 5},3,1", thread=mismatch_thread)
+    mismatch(log, ONE + 5, thread=mismatch_thread)
     summarize(log, ONE + 9, match_thread)
     (tmp_path / "zookeeper.log").write_text("".join(log.lines).replace("INFO", "WARN"))
     statuses = [each.status for each in validate(tmp_path).problems if "DIGEST" in each.kind.name]
