@@ -25,7 +25,7 @@ from zabcheck.traces import jsonl
 DATA = Path(__file__).parent / "data"
 MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
-RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322")
+RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322", "61f551c8")
 
 
 def written_since(first):
@@ -159,6 +159,7 @@ def test_gate_file_of_a_project_lists_its_checks(release):
     assert status == 0
     assert output.replace("zabcheck check ", "").splitlines() == [
         "lock_model.py  # holds",
+        *(["network_model.py  # holds"] if Path("network_model.py").exists() else []),
         "printer.py:work --crashes 1  # holds",
     ]
 
@@ -226,7 +227,6 @@ def validate_archive(path):
     stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
     status, output = run(f"validate {path} --json -")
     current = read_facts(output)
-    current["coverage"]["transitions"]["never"].remove("crash_in_snapshot")  # added by 0.5.0
     return status, current, stored
 
 
@@ -244,7 +244,11 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
         for name in ("P1s", "P2"):
             del result["properties"][name], result["property_details"][name]
         del result["disruptions"][-1]["action"], result["property_details"]["AckDurability"]["needs"]
-    for added in ("break_with_late_acks", "leader_process_late_ack"):  # by 0.4.0
+    for added in (
+        "break_with_late_acks",
+        "leader_process_late_ack",
+        "crash_in_snapshot",
+    ):  # by 0.4.0 and 0.5.0
         current["coverage"]["transitions"]["never"].remove(added)
     assert select_stored(current, stored) == stored
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
@@ -256,10 +260,12 @@ def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, pa
     status, current, stored = validate_archive(path)
     assert json.loads(Path("unpacked/recording/zabcheck-archive.json").read_bytes())["format_version"] == 1
     assert (status, stored["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
-    # Since 0.5.0, two disks that agree on the end of epoch 1 are evidence of P2 too.
-    details = stored["property_details"]["P2"]
-    details |= {key: details[key] + 2 for key in ("checked", "comparisons")}
-    details["needs"] = details["needs"].replace("a new leader's log,", "a new leader's log or disk,")
+    if release == "50ce8322":
+        current["coverage"]["transitions"]["never"].remove("crash_in_snapshot")  # added by 0.5.0
+        # Since 0.5.0, two disks that agree on the end of epoch 1 are evidence of P2 too.
+        details = stored["property_details"]["P2"]
+        details |= {key: details[key] + 2 for key in ("checked", "comparisons")}
+        details["needs"] = details["needs"].replace("a new leader's log,", "a new leader's log or disk,")
     assert select_stored(current, stored) == stored
 
 

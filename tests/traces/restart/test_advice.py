@@ -10,7 +10,7 @@ from unittest import mock
 
 import pytest
 
-from tests.real.plans.trial import change_files
+from tests.compatibility.plan_client import change_files
 from tests.traces.diagnosis.test_advice import run_validate
 from zabcheck import validate
 from zabcheck.checker.exploration.problem import StopSearch
