@@ -14,6 +14,7 @@ from zabcheck.reports.commands.check_summary import describe_known_bugs, describ
 from zabcheck.reports.json import serialize_check_result, serialize_trace
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
+from zabcheck.reports.text.incident import list_violated_properties
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
@@ -114,7 +115,7 @@ def _list_caveats(
     if outcome and _shows_witness(replay):
         yield Field("Recording", f"validation result is '{outcome.verdict}'")
     elif outcome and replay.trace:
-        violated = [outcome.labels[finding.property] for finding in outcome.findings if not finding.doubt]
+        violated = list_violated_properties(outcome)
         yield Field("Recording", f"violates {join_with_and(violated)}" if violated else "shows no violation")
 
 

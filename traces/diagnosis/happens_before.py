@@ -29,7 +29,7 @@ from zabcheck.traces.event import (
     SyncReceived,
     SyncSent,
 )
-from zabcheck.traces.history.clocks import estimate_offset, propagate_offsets, round_to_zone
+from zabcheck.traces.history.clocks import UTC_OFFSETS, estimate_offset, propagate_offsets, round_to_zone
 from zabcheck.traces.readers.disks.record_runs import RunGroup
 
 if TYPE_CHECKING:
@@ -123,11 +123,16 @@ class HappensBefore:
                 yield event
 
     def _estimate_utc_offset(self) -> int | None:
-        """Estimate the logs' UTC offset from transaction records, which are in UTC, else from captures or clients."""
-        if self._utc_offset_counts:
-            return self._utc_offset_counts.most_common(1)[0][0]
-        known = [self.skews[clock] for clock in UTC_CLOCKS if clock in self.skews and len(self.skews) > 1]
-        return round_to_zone(known[0]) if known else None
+        """Estimate the logs' UTC offset from transaction records, which are in UTC, else from captures or clients.
+
+        A server can log a record long after its creation, so a difference that no time zone has is ignored.
+        """
+        skews = [self.skews[clock] for clock in UTC_CLOCKS if clock in self.skews and len(self.skews) > 1]
+        offsets = [
+            *(offset for offset, _ in self._utc_offset_counts.most_common()),
+            *map(round_to_zone, skews),
+        ]
+        return next((offset for offset in offsets if offset in UTC_OFFSETS), None)
 
     def _index_event(self, event: Base, timed: TimedEvent) -> None:
         """Register the event as a cause, an effect or both, keyed by its message."""

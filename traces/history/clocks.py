@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 # All time zones differ by multiples of this.
 ZONE_STEP_SECONDS = 900
+UTC_OFFSETS = range(-12 * 3600, 14 * 3600 + 1, ZONE_STEP_SECONDS)
 # A sender may log a message this long after the receiver does. Smaller offsets are not corrected.
 TOLERANCE_SECONDS = 2.0
 # An offset is accepted only if some message then took less than this to arrive.

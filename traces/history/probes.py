@@ -18,7 +18,7 @@ from zabcheck.traces.event import (
     LogFileOpened,
     SessionEstablished,
 )
-from zabcheck.traces.history.clocks import ZONE_STEP_SECONDS
+from zabcheck.traces.history.clocks import UTC_OFFSETS, ZONE_STEP_SECONDS
 from zabcheck.traces.history.server import Period, State
 from zabcheck.traces.results.server_reports import ProbeError, ServerMode
 
@@ -38,7 +38,7 @@ SERVING_MODES = (*ROLE_BY_MODE, ServerMode.STANDALONE)
 # A probe's time is truncated to the second, so a line refutes a failed probe only after this long.
 RESOLUTION_SECONDS = 1.0
 # The largest difference between two time zones.
-MAX_ZONE_SECONDS = 26 * 3600
+MAX_ZONE_SECONDS = UTC_OFFSETS[-1] - UTC_OFFSETS[0]
 # Probes of different servers that are further apart do not show one state of the ensemble.
 MAX_ROUND_SECONDS = 120.0
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +11,7 @@ import pytest
 
 from tests.cli.conftest import TWO_PHASE_COMMIT
 from tests.errors import is_one_error
+from zabcheck import validate
 from zabcheck.checker.counterexample.recovery import MAX_STATES
 
 if TYPE_CHECKING:
@@ -37,6 +39,16 @@ def test_reproduces_violation_on_disk(zabcheck, counterexample: Path, golden_out
     validated = zabcheck("validate", "data", "--json", "-")
     assert (validated.status, json.loads(validated.out)["properties"]["EpochFiles"]) == (1, "violated")
     golden_error(zabcheck("replay", counterexample, "--data", "data"))
+
+
+def test_recording_line_names_a_property_once(zabcheck, counterexample: Path, monkeypatch) -> None:
+    def validate_with_repeated_findings(folder):
+        outcome = validate(folder)
+        return replace(outcome, findings=outcome.findings * 2)
+
+    monkeypatch.setattr("zabcheck.cli.checking.replay.validate", validate_with_repeated_findings)
+    lines = map(str.split, zabcheck("replay", counterexample).out.splitlines())
+    assert ["Recording:", "violates", "EpochFiles"] in lines
 
 
 def test_json_reports_model_servers_and_recording(zabcheck: Callable[..., Any], counterexample: Path) -> None:

@@ -232,12 +232,19 @@ def test_stored_client_operations_are_compared_with_each_record(tmp_path):
     assert assert_recordings_agree(tmp_path).kinds["Operation"] == 1
 
 
-def test_log_file_opened_within_a_run_gives_the_time_zone():
+@pytest.mark.parametrize(
+    ("hours", "zone"),
+    [([1], 1), ([-12], -12), ([14], 14), ([-12.25], None), ([14.25], None), ([55226.5, 55226.5, 2], 2)],
+)
+def test_log_file_opened_within_a_run_gives_the_time_zone(hours, zone):
     log_file = source_from_bytes("log.1", log_of(*range(1, 100)))
     events = list(merge_disks([read_data_dir([log_file], Track("s1/disk", 1), has_runs=True)]))
     assert [event.zxid for event in events if isinstance(event, Record)] == [99]
-    opened = LogFileOpened(track="s2/log", seq=0, server=2, wall=1_700_003_600.0, zxid=Hex(50))
-    assert HappensBefore([opened, *events]).utc_offset == 3600
+    opened = [
+        LogFileOpened(track="s2/log", seq=n, server=2, wall=1_700_000_000 + 3600 * each, zxid=Hex(50 + n))
+        for n, each in enumerate(hours)
+    ]
+    assert HappensBefore([*opened, *events]).utc_offset == (zone and 3600 * zone)
 
 
 def test_only_known_rules_subscribe_to_records():
