@@ -16,7 +16,7 @@ from zabcheck.conformance.apache.election_steps import make_election_breakpoints
 from zabcheck.conformance.apache.host_aliases import AliasedLayout, require_proxy_host
 from zabcheck.conformance.apache.jdwp import DebuggerError
 from zabcheck.conformance.apache.reaper import OrphanReaper
-from zabcheck.conformance.apache.server import DebuggedServer, start_wall_timer
+from zabcheck.conformance.apache.server import DebuggedServer, StepFailedError, start_wall_timer
 from zabcheck.conformance.in_process.client import HISTORY_FILE
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.wire.election_messages import encode_initial_message
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
     from pathlib import Path
 
+    from zabcheck.conformance.divergence import Divergence
     from zabcheck.implementation.local.ensemble import ServerState
     from zabcheck.model.zookeeper.scope import Scope
 
@@ -130,6 +131,7 @@ class DebuggedEnsemble:
             self.aliased_layout.write_configuration(sid, make_initial_configuration(scope, sid))
         self._reaper = OrphanReaper(folder)
         self.servers: dict[int, DebuggedServer] = {}
+        self._killed: list[DebuggedServer] = []
         self._partitioned: set[tuple[int, int]] = set()
         self.writer = WriteClients(layout.port, folder / HISTORY_FILE)
 
@@ -137,6 +139,17 @@ class DebuggedEnsemble:
     def aliased_layout(self) -> AliasedLayout:
         """The layout as an `AliasedLayout`. Valid only if the scope has reconfigurations."""
         return cast("AliasedLayout", self.processes.layout)
+
+    @property
+    def debugger_failure(self) -> Divergence | None:
+        """An exception in the debugger of any server, even a killed one. It outranks every other result of the run."""
+        failures = (server.debugger_failure for server in (*self._killed, *self.servers.values()))
+        return next(filter(None, failures), None)
+
+    def require_working_debuggers(self) -> None:
+        """Raise `debugger_failure` as a `StepFailedError`, if there is one."""
+        if failure := self.debugger_failure:
+            raise StepFailedError(failure)
 
     def start_timer(self, seconds: float) -> Callable[[], bool]:
         """Start the timer that limits one wait for a server, and return a function that tells whether it expired."""
@@ -181,13 +194,15 @@ class DebuggedEnsemble:
         if shutil.disk_usage(self.folder).free < MIN_FREE_BYTES:
             raise ServerError(f"no space left in {self.folder.parent}")
         for sid, server in self.servers.items():
-            if server.vm.has_ended and (reason := self.processes.describe_kill_signal(sid)):
+            has_exited = server.vm.has_ended and not server.vm.failure
+            if has_exited and (reason := self.processes.describe_kill_signal(sid)):
                 raise ServerError(f"server {sid}: {reason}")
 
     def kill(self, sid: int) -> None:
         """Kill a server with SIGKILL and close its debugger connection."""
         self.processes.kill(sid)
-        self.servers.pop(sid).vm.close()
+        self._killed.append(server := self.servers.pop(sid))
+        server.vm.close()
 
     def set_election_round(self, sid: int, round_: int) -> None:
         """Set a server's ``logicalclock`` to ``round_``, so that its next election uses the following round.
@@ -199,7 +214,7 @@ class DebuggedEnsemble:
         now = f"{datetime.now().astimezone():%Y-%m-%d %H:%M:%S,%f}"[:-3]
         with (self.processes.layout.home(sid) / "zookeeper.log").open("a", encoding="utf-8") as log:
             print(
-                f"{now} - INFO  [debugger:FastLeaderElection@0] - {DEBUGGER_ROUND_MESSAGE}{round_ + 1}",
+                f"{now} [myid:{sid}] - INFO  [debugger:FastLeaderElection@0] - {DEBUGGER_ROUND_MESSAGE}{round_ + 1}",
                 file=log,
             )
 

@@ -13,7 +13,7 @@ import socket
 import struct
 import threading
 import time
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cache
@@ -28,6 +28,8 @@ HANDSHAKE = b"JDWP-Handshake"
 PACKET_HEADER = struct.Struct(">iiBH")
 COMMAND_HEADER = struct.Struct(">iiBBB")
 REPLY_FLAG = 0x80
+# The error code of a JVM that is exiting.
+VM_DEAD = 112
 # Event kinds.
 BREAKPOINT, CLASS_PREPARED, VM_STARTED = 2, 8, 90
 # Event request modifiers.
@@ -191,7 +193,7 @@ class JdwpClient:
         self.changed = threading.Condition()
         self.has_ended = False
         self._is_released = False
-        # The first error raised while handling an event.
+        # The first exception in a background thread. Java threads may then stay suspended, so the run is void.
         self.failure = ""
         self._has_started = threading.Event()
         self._threads = [
@@ -474,7 +476,7 @@ class JdwpClient:
         except queue.Empty:
             raise DebuggerError(f"JDWP command {command_set}.{command_id} timed out") from None
         del self._replies[packet_id]
-        if outcome is None:
+        if outcome is None or outcome[0] == VM_DEAD:
             raise JvmExitedError("the JVM exited")
         error, body = outcome
         if error:
@@ -483,10 +485,12 @@ class JdwpClient:
 
     def _read_packets(self) -> None:
         """Route replies to their waiting callers and events to the event thread, until the connection closes."""
-        with suppress(OSError, ValueError, struct.error):
+        with self._record_failure(), suppress(OSError, struct.error):
             while header := self._file.read(PACKET_HEADER.size):
                 length, packet_id, flags, error = PACKET_HEADER.unpack(header)
                 body = self._file.read(length - PACKET_HEADER.size)
+                if len(body) < length - PACKET_HEADER.size:
+                    break  # the JVM was killed while it sent the packet
                 if flags & REPLY_FLAG:
                     self._replies[packet_id].put((error, body))
                 else:
@@ -499,13 +503,18 @@ class JdwpClient:
             self.changed.notify_all()
 
     def _dispatch_events(self) -> None:
-        """Handle queued event packets until the connection closes, keeping the first error in ``failure``."""
-        with suppress(JvmExitedError):
-            while (body := self._events.get()) is not None:
-                try:
-                    self._on_composite_event(PacketReader(body))
-                except DebuggerError as error:
-                    self.failure = self.failure or str(error)
+        """Handle queued event packets until the connection closes."""
+        while (body := self._events.get()) is not None:
+            with self._record_failure(), suppress(JvmExitedError):
+                self._on_composite_event(PacketReader(body))
+
+    @contextmanager
+    def _record_failure(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001 - the main thread reports it
+            reason = str(error) if isinstance(error, DebuggerError) else f"{type(error).__name__}: {error}"
+            self.failure = self.failure or ", ".join([reason, *getattr(error, "__notes__", ())])
 
     def _on_composite_event(self, event: PacketReader) -> None:
         """Handle the events in one composite packet, which all concern the same thread.
@@ -520,7 +529,12 @@ class JdwpClient:
             if kind == BREAKPOINT:
                 thread = event.read("Q")
                 event.read_location()
-                self._on_breakpoint(thread, self._breakpoints[request])
+                point = self._breakpoints[request]
+                try:
+                    self._on_breakpoint(thread, point)
+                except Exception as error:
+                    error.add_note(f"at the breakpoint in {point.class_name}.{point.method}")
+                    raise
             elif kind == CLASS_PREPARED:
                 loading_thread, _, class_id = event.read("Q"), event.read("B"), event.read("Q")
                 event.read_string()

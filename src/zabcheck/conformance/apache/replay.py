@@ -89,6 +89,7 @@ def replay_on_apache(
             divergence = _await_agreement(evaluator, ensemble, states[0])
         except StepFailedError as error:
             divergence = error.divergence
+        divergence = ensemble.debugger_failure or divergence
         for index in range(len(path)):
             if divergence:
                 break
@@ -107,7 +108,7 @@ def replay_on_apache(
                 divergence = Divergence(DivergenceKind.DEBUGGER_DISCONNECTED, str(error))
             except CLIENT_ERRORS as error:
                 divergence = Divergence(DivergenceKind.CLIENT_ERROR, str(error), type(error).__name__)
-            if divergence:
+            if divergence := ensemble.debugger_failure or divergence:
                 ensemble.require_healthy_host()
                 number = index - run.startup_steps
                 step = fine.step_names[number] if number >= 0 else run.name_step(index)

@@ -133,8 +133,9 @@ class DebuggedServer:
         return hit.captured["kind"] == "LEADERINFO" and self._capture_handler(hit)
 
     def _is_acknowledgement(self, hit: BreakpointHit) -> bool:
-        """Return whether the packet that a learner is about to write is an ACK."""
-        return TYPE_NAMES[hit.vm.read_field(hit.read_argument("pp"), "type")] == "ACK"
+        """Return whether the packet that a learner is about to write is an ACK. A null packet only flushes."""
+        packet = hit.read_argument("pp")
+        return bool(packet) and TYPE_NAMES[hit.vm.read_field(packet, "type")] == "ACK"
 
     def _on_log_append(self, hit: BreakpointHit) -> bool:
         """Suspend a thread before it logs a write, tagged ``synced`` (during synchronization) or ``queued``."""
@@ -144,6 +145,12 @@ class DebuggedServer:
     def _is_write(self, hit: BreakpointHit, name: str) -> bool:
         """Return whether the request in the argument ``name`` has a transaction header, and so changes the tree."""
         return bool(hit.vm.read_field(hit.read_argument(name), "hdr"))
+
+    @property
+    def debugger_failure(self) -> Divergence | None:
+        """The first exception in a thread of this server's debugger."""
+        message = f"debugger error on server {self.sid}: {self.vm.failure}"
+        return Divergence(DivergenceKind.DEBUGGER_ERROR, message) if self.vm.failure else None
 
     @cached_property
     def peer(self) -> int:
@@ -267,15 +274,10 @@ class DebuggedServer:
         """
         has_expired = self._start_timer(timeout)
         while not (result := condition()):
+            if failure := self.debugger_failure:
+                raise StepFailedError(failure)
             if self.vm.has_ended:
                 raise StepFailedError(Divergence(DivergenceKind.SERVER_EXITED, f"server {self.sid} exited"))
-            if self.vm.failure:
-                raise StepFailedError(
-                    Divergence(
-                        DivergenceKind.DEBUGGER_ERROR,
-                        f"debugger error on server {self.sid}: {self.vm.failure}",
-                    )
-                )
             if has_expired():
                 raise StepFailedError(on_timeout())
             time.sleep(0.005)

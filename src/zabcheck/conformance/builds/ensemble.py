@@ -119,7 +119,12 @@ class ScheduleEnsemble(DebuggedEnsemble):
 
     def __init__(self, scope: Scope, folder: Path, jars: Path, poll: Callable[[], None]) -> None:
         super().__init__(scope, folder, jars)
-        self.clock = IdleClock(lambda: list(self.processes.pids.values()), poll)
+
+        def on_sample() -> None:
+            self.require_working_debuggers()
+            poll()
+
+        self.clock = IdleClock(lambda: list(self.processes.pids.values()), on_sample)
         self.writer = ScheduleClients(self.processes.layout.port, folder / HISTORY_FILE, self.clock)
         # Idle seconds to wait for a breakpoint.
         self.patience = LONG_WAIT

@@ -146,9 +146,6 @@ class ScheduleDriver:
         ensemble.clock.sleep(QUIET_PERIOD)
         ensemble.patience = LONG_WAIT
         ensemble.remove_exited_servers()
-        for server in ensemble.servers.values():
-            if server.vm.failure:
-                raise ServerError(f"debugger error on server {server.sid}: {server.vm.failure}")
 
     def _take_transition(self, ensemble: ScheduleEnsemble, executor: StepExecutor, index: int) -> None:
         """Execute or skip ``path[index]``, and wait until the servers have finished it."""
@@ -198,6 +195,7 @@ class ScheduleDriver:
 
 def _attempt(ensemble: ScheduleEnsemble, action: Callable[[], None]) -> str:
     """Run ``action``, and return why the servers did not carry it out; empty if they did."""
+    ensemble.require_working_debuggers()
     ensemble.remove_exited_servers()
     try:
         action()

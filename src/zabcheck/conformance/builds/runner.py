@@ -72,6 +72,8 @@ def run_schedule(
             error = f"a client failed with {type(failure).__name__}"
     finally:
         ensemble.close()
+    if cause := ensemble.debugger_failure:
+        judgement, error = Judgement(Outcome.UNDECIDED, ()), cause.message
     return ScheduleResult(
         schedule.bug,
         schedule.variant,
