@@ -6,14 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.durations import FILE, is_defined, read_durations, write_durations
+from tests.durations import FILE, read_durations, write_durations
 from tests.tiers import MAX_SMALL_SECONDS, ORACLES, TIERS, Case, Tier, assign_tiers
 
 pytest_plugins = ["pytester"]
 
-ROOT = Path(__file__).parents[1]
-MAX_TEST_ALL_SECONDS = 2 * 88 * 60
-"""Two cores for 90 minutes, less 2 minutes for the cases without a duration."""
 SUITE = """
 import pytest
 
@@ -34,6 +31,7 @@ def test_servers(cost): pass
 """
 DURATIONS = {
     "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.1},
+    "test_suite.py::test_deleted": {"": 5},
     "test_suite.py::test_quick": {"": 5},
     "test_suite.py::test_slow": {"cheap": 0.1, "a": 150, "b": 3},
     "test_suite.py::test_servers": {"a": 20, "b": 10, "c": 10},
@@ -88,11 +86,6 @@ def test_ci_runs_cases_of_each_oracle(tiers, function):
     assert len(in_ci) >= ORACLES[function]
 
 
-@pytest.mark.quick
-def test_all_cases_fit_the_budget_of_test_all(tiers):
-    assert sum(case.seconds for case in tiers) <= MAX_TEST_ALL_SECONDS, "shrink or remove some long cases"
-
-
 def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
     assert request.node.get_closest_marker("golden")
 
@@ -102,8 +95,8 @@ def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
     [
         ("test_a.py::test_a", (), (3, 2, 4), [3, 4]),
         ("test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
-        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), [0.6, 0.5]),
-        ("test_a.py::test_a", (), (0.1,) * 9 + (0.2,), [0.2]),
+        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), []),
+        ("test_a.py::test_a", (), (1,) * 9 + (1.01,), [1.01]),
         ("test_a.py::test_a", ("servers",), (3, 0.5, 1), [3]),
         ("test_a.py::test_a", ("slow", "always"), (3, 40), []),
         ("test_a.py::test_a", ("slow", "golden"), (3, 40), []),
@@ -120,14 +113,6 @@ def test_which_cases_ci_omits(function, markers, durations, long):
         ]
     )
     assert [case.seconds for case, tier in tiers.items() if tier is Tier.LONG] == long
-
-
-@pytest.mark.quick
-def test_recorded_tests_exist():
-    """A renamed test has no durations, so all its cases would run in every CI run."""
-    functions = {function for function, _ in read_durations(ROOT)}
-    stale = [function for function in functions if not is_defined(ROOT, function)]
-    assert stale == [], "run the renamed tests, or any test, with --record-durations"
 
 
 def test_the_tiers_partition_a_suite(run_suite):

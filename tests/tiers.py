@@ -13,7 +13,7 @@ import pytest
 from tests.durations import get_key, read_durations
 
 MAX_QUICK_SECONDS = 0.05
-MAX_CHEAP_SECONDS, MAX_CHEAP_SERVER_SECONDS = 0.1, 1.0
+MAX_CHEAP_SECONDS = 1.0
 """CI runs every case up to this duration."""
 MAX_SMALL_SECONDS = 30
 """A costlier case cannot represent its function in CI, unless it is marked ``always``."""
@@ -93,7 +93,7 @@ class Case:
     def is_required(self):
         """Whether CI runs the case, whatever the other cases of its function cost."""
         return (
-            self.seconds <= (MAX_CHEAP_SERVER_SECONDS if "servers" in self.markers else MAX_CHEAP_SECONDS)
+            self.seconds <= MAX_CHEAP_SECONDS
             or not self.markers.isdisjoint({"quick", "always", "golden"})
             or (self.function.startswith("compatibility/") and "slow" not in self.markers)
         )
