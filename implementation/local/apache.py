@@ -31,21 +31,24 @@ __all__ = [
     "ensemble_of",
     "find_installed_jar_dir",
     "prepare_server_command",
+    "write_logging_config",
 ]
 
-LOG4J_PROPERTIES = """\
+# The layout of every release's own configuration. Log4j reduces the class to its name; Logback abbreviates the package.
+LOG_PATTERN = "%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n"
+LOG4J_PROPERTIES = f"""\
 log4j.rootLogger=INFO, FILE
 log4j.appender.FILE=org.apache.log4j.FileAppender
 log4j.appender.FILE.File=zookeeper.log
 log4j.appender.FILE.layout=org.apache.log4j.PatternLayout
-log4j.appender.FILE.layout.ConversionPattern=%d{ISO8601} - %-5p [%t:%C{1}@%L] - %m%n
+log4j.appender.FILE.layout.ConversionPattern={LOG_PATTERN}
 """
 # Apache's releases use Logback since 3.8.0.
-LOGBACK_XML = """\
+LOGBACK_XML = f"""\
 <configuration>
   <appender name="FILE" class="ch.qos.logback.core.FileAppender">
     <file>zookeeper.log</file>
-    <encoder><pattern>%d{ISO8601} - %-5p [%t:%C{0}@%L] - %m%n</pattern></encoder>
+    <encoder><pattern>{LOG_PATTERN}</pattern></encoder>
   </appender>
   <root level="INFO"><appender-ref ref="FILE"/></root>
 </configuration>
@@ -88,16 +91,20 @@ def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Pat
     ]
 
 
-def prepare_server_command(home: Path, jars: Sequence[str | Path]) -> list[str]:
-    """Configure logging to ``home/zookeeper.log``; return the command to run ``home/zoo.cfg``."""
-    home = home.resolve()
+def write_logging_config(home: Path, log: str = "zookeeper.log") -> None:
+    """Configure Log4j and Logback in ``home/conf`` to write to ``log``."""
     (home / "conf").mkdir(exist_ok=True)
-    log = str(home / "zookeeper.log")
     for name, template, quoted in (
         ("log4j.properties", LOG4J_PROPERTIES, json.dumps(log)[1:-1]),  # properties have JSON's escapes
         ("logback.xml", LOGBACK_XML, escape(log)),
     ):
         (home / "conf" / name).write_text(template.replace("zookeeper.log", quoted), encoding="utf-8")
+
+
+def prepare_server_command(home: Path, jars: Sequence[str | Path]) -> list[str]:
+    """Configure logging to ``home/zookeeper.log``; return the command to run ``home/zoo.cfg``."""
+    home = home.resolve()
+    write_logging_config(home, str(home / "zookeeper.log"))
     return build_java_command(str(home / "conf"), str(home / "zoo.cfg"), jars)
 
 

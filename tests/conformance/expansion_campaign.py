@@ -1,6 +1,6 @@
 """Expands random coarse runs, checks each result without the expansion's own comparison, and can replay it.
 
-python -m tests.conformance.expansion_campaign FIRST_SEED COUNT [JARS]
+python -m tests.conformance.expansion_campaign FIRST_SEED COUNT [JARS...]
 """
 
 # ruff: noqa: T201 - a script prints its result
@@ -15,6 +15,7 @@ from functools import cache
 from pathlib import Path
 from random import Random
 
+from tests.real.jars import draw_release
 from zabcheck.checker.counterexample.builder import replay_path
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator
@@ -82,10 +83,11 @@ def check_expansion(coarse, fine):
         assert actual == expected or not is_exact
 
 
-def main(first_seed, count, jars=None):
+def main(first_seed, count, *builds):
     counts = Counter()
     for seed in range(first_seed, first_seed + count):
         name, bounds = list(SCOPES.items())[seed % len(SCOPES)]
+        jars = builds and draw_release(builds, seed)
         release = detect_release(jars) if jars else ("3.8.0", "3.9.5", "fixed")[seed % 3]
         run = generate_run(get_evaluator(release, **bounds), Random(seed), STEPS)
         counts[name, "runs"] += 1
@@ -103,9 +105,9 @@ def main(first_seed, count, jars=None):
             with tempfile.TemporaryDirectory() as folder:
                 result = replay_on_apache(run.evaluator, run.path, run.states, Path(folder), jars)
             counts[name, "replayed"] += result.agrees
-            print(f"seed {seed}, {name}: {result.difference or 'replayed'}", flush=True)
+            print(f"seed {seed}, {name}, {release}: {result.difference or 'replayed'}", flush=True)
     for name in SCOPES:
-        keys = ("runs", "expanded", "replayed") if jars else ("runs", "expanded")
+        keys = ("runs", "expanded", "replayed") if builds else ("runs", "expanded")
         print(f"{name}: {', '.join(f'{counts[name, key]} {key}' for key in keys)}")
 
 

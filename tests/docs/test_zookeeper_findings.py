@@ -14,11 +14,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.real.ensemble import folders
+from tests.real.jars import is_installed, list_tested_builds, require_build
 from tests.waiting import wait_until
+from zabcheck.implementation.local.apache import detect_release
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.model.zookeeper.catalog.unmodeled_bugs import UNLINKS_ZNODE
-from zabcheck.model.zookeeper.catalog.versions import is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import is_in_ranges, resolve_release
 
 FOUND = Path(__file__).parents[2] / "docs/found"
 NOT_REPRODUCED, REPRODUCED, SETUP_ERROR, UNDECIDED = range(4)
@@ -170,7 +171,7 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
 
 @pytest.mark.slow
 @pytest.mark.servers
-@pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")
+@pytest.mark.skipif(not is_installed(), reason="no ZooKeeper is installed")
 @pytest.mark.parametrize(
     ("script", "evidence", "count"),
     [
@@ -179,18 +180,6 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
         ("returned_write", "server 3: get /t -> never committed", 1),
         ("overwritten_snapshot", "get /t -> NoNode", 3),
         ("reconfig_stalls sole-voter", "started server 2: a write succeeded", 1),
-        # Debian's release predates this bug. ZOOKEEPER_JARS adds other builds.
-        *(
-            pytest.param(
-                f"restart_loses_znode --jars {shlex.quote(str(jars))}",
-                "two clean restarts lost"
-                if is_in_ranges(release, UNLINKS_ZNODE.affects)
-                else "not reproduced",
-                1,
-                id=f"restart_loses_znode-{release}",
-            )
-            for release, jars in folders().items()
-        ),
         pytest.param(
             "power_loss unsynced-record",
             "get /t -> NoNode",
@@ -202,6 +191,19 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
     ],
 )
 def test_a_script_reproduces_its_bug(script, evidence, count):
+    assert_script_prints(script, evidence, count)
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+@pytest.mark.parametrize("build", list_tested_builds())
+def test_a_restart_loses_znodes_only_on_affected_releases(build):
+    release, _ = resolve_release(detect_release(jars := require_build(build)))
+    evidence = "two clean restarts lost" if is_in_ranges(release, UNLINKS_ZNODE.affects) else "not reproduced"
+    assert_script_prints(f"restart_loses_znode --jars {shlex.quote(str(jars))}", evidence, 1)
+
+
+def assert_script_prints(script, evidence, count):
     name, *scenario = shlex.split(script)
     command = [sys.executable, FOUND / f"zookeeper_{name}.py", *scenario, "--port", str(free_ports(13)[0])]
     result = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -1,7 +1,7 @@
 """Runs kazoo's own test suite against three reference servers instead of Apache ZooKeeper.
 
-    .venv-dev/bin/pip install "kazoo[test]==2.11.0" "pyOpenSSL<24.3"
-    .venv-dev/bin/python -m tests.implementation.kazoo_suite
+    .venv/bin/pip install "kazoo[test]==2.11.0" "pyOpenSSL<24.3"
+    .venv/bin/python -m tests.implementation.kazoo_suite
 
 docs/accuracy.md says how many tests fail, and why. Arguments are passed to pytest.
 """

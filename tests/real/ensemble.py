@@ -3,50 +3,23 @@
 from __future__ import annotations
 
 import contextlib
-import os
-import shutil
 import signal
 import socket
 import subprocess
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tests.real.class_archive import list_java_options
-from zabcheck.implementation.local.apache import (
-    LOG4J_PROPERTIES,
-    build_classpath,
-    build_java_command,
-    detect_release,
-)
+from tests.real.jars import JARS
+from zabcheck.implementation.local.apache import build_java_command, write_logging_config
 from zabcheck.implementation.local.layout import free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
-JARS = [Path("/usr/share/java") / name for name in ("zookeeper.jar", "slf4j-log4j12.jar", "log4j-1.2.jar")]
 # Seconds for a server to start or an election to finish on a busy machine.
 TIMEOUT = 90
-
-
-def is_installed() -> bool:
-    return shutil.which("java") is not None and all(jar.exists() for jar in JARS)
-
-
-def folders() -> dict[str, Path]:
-    """Return the jar directory of each available release: the distribution's, and those in ZOOKEEPER_JARS.
-
-    PyPI's pyspark 4.3.0 provides release 3.9.5 in ``pyspark/jars``.
-    """
-    if not is_installed():
-        return {}
-    named = os.environ.get("ZOOKEEPER_JARS", "").split(os.pathsep)
-    return {detect_release(folder): folder for folder in (*map(Path, filter(None, named)), JARS[0].parent)}
-
-
-def installed() -> dict[str, list[Path]]:
-    """Return the class path of each available release."""
-    return {release: build_classpath(folder) for release, folder in folders().items()}
 
 
 class Ensemble:
@@ -56,7 +29,6 @@ class Ensemble:
         self,
         folder: Path,
         size: int = 3,
-        logging: str = LOG4J_PROPERTIES,
         jars: Sequence[Path] = JARS,
         *,
         sids: Sequence[int] = (),
@@ -75,8 +47,7 @@ class Ensemble:
         for sid, port in self.clients.items():
             home = folder / f"s{sid}"
             (home / "data").mkdir(parents=True)
-            (home / "conf").mkdir()
-            (home / "conf" / "log4j.properties").write_text(logging)
+            write_logging_config(home)
             (home / "data" / "myid").write_text(f"{sid}\n")
             settings = [
                 "tickTime=500",

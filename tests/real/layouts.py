@@ -2,7 +2,7 @@
 
     python -m tests.real.layouts [JARS]
 
-JARS is the jar directory of a release other than the installed one, such as that of PyPI's pyspark. The script kills
+JARS is the jar directory of one release. The default is each build of `tests.real.jars` in turn. The script kills
 the leader, kills a follower, pauses the leader until another is elected, and performs a rolling restart. Every layout
 must then show a healthy ensemble. Finally two servers are killed, and every layout must show an outage.
 """
@@ -20,17 +20,19 @@ from typing import TYPE_CHECKING
 
 from kazoo.client import KazooClient
 
-from tests.real.ensemble import JARS, TIMEOUT, Ensemble
+from tests.real.ensemble import TIMEOUT, Ensemble
+from tests.real.jars import find_builds
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.implementation.local.apache import build_classpath, detect_release
 from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-# log4j conversion patterns, by name.
+# Conversion patterns, by name.
 PATTERNS = {
     "upstream": "%d{ISO8601} [myid:%X{myid}] - %-5p [%t:%C{1}@%L] - %m%n",
     "Kafka": "[%d] %p %m (%c)%n",
@@ -57,6 +59,17 @@ def build_log4j_config() -> str:
             f"{appender}.layout.ConversionPattern={pattern}",
         ]
     return "\n".join(lines) + "\n"
+
+
+def build_logback_config() -> str:
+    """Return the same configuration for Logback."""
+    appenders = "".join(
+        f'<appender name="{name}" class="ch.qos.logback.core.FileAppender">'
+        f"<file>{name}.log</file><encoder><pattern>{pattern}</pattern></encoder></appender>"
+        for name, pattern in PATTERNS.items()
+    ).replace("(%c)", r"\(%c\)")
+    references = "".join(f'<appender-ref ref="{name}"/>' for name in PATTERNS)
+    return f'<configuration>{appenders}<root level="INFO">{references}</root></configuration>'
 
 
 def inject_faults(ensemble: Ensemble) -> Iterator[str]:
@@ -128,13 +141,16 @@ def count_wrong_layouts(folder: Path, sids: Sequence[int], leader: int | None) -
     return wrong
 
 
-def main(jars: Sequence[Path]) -> int:
+def main(jars: Path) -> int:
     """Inject the faults and validate the logs. The directory is kept if any result is wrong."""
     getLogger("kazoo").setLevel(CRITICAL)
     folder = Path(tempfile.mkdtemp(prefix="zabcheck-layouts-"))
-    ensemble, sids = Ensemble(folder, logging=build_log4j_config(), jars=jars), (1, 2, 3)
+    ensemble, sids = Ensemble(folder, jars=build_classpath(jars)), (1, 2, 3)
     try:
+        print(f"ZooKeeper {detect_release(jars)}")  # noqa: T201 - a script
         for sid in sids:
+            (folder / f"s{sid}/conf/log4j.properties").write_text(build_log4j_config())
+            (folder / f"s{sid}/conf/logback.xml").write_text(build_logback_config())
             ensemble.start(sid)
         ensemble.leader()
         client = KazooClient(",".join(f"127.0.0.1:{port}" for port in ensemble.clients.values()), timeout=30)
@@ -164,4 +180,5 @@ def main(jars: Sequence[Path]) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sorted(Path(sys.argv[1]).glob("*.jar")) if sys.argv[1:] else JARS))
+    builds = [Path(name).resolve() for name in sys.argv[1:]] or find_builds().values()
+    sys.exit(max(map(main, builds), default="ZooKeeper is not installed: make zookeeper-jars"))

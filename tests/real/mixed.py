@@ -11,7 +11,7 @@ import pytest
 
 from tests.implementation.quorum.test_peers import assert_conforms, validated
 from tests.real.class_archive import list_java_options
-from tests.real.ensemble import JARS
+from tests.real.jars import JARS
 from zabcheck.implementation.local.apache import EXTRA_SETTINGS, prepare_server_command
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 

@@ -17,7 +17,8 @@ import pytest
 from platformdirs import user_cache_path
 
 from tests.implementation.quorum.test_peers import assert_conforms
-from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import is_installed
 from tests.real.mixed import OURS, MixedEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 

@@ -14,7 +14,8 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.cli.validation.test_collect import read_archive, read_probes
-from tests.real.ensemble import Ensemble, is_installed
+from tests.real.ensemble import Ensemble
+from tests.real.jars import is_installed
 from tests.waiting import wait_until
 from zabcheck.cli.main import main
 from zabcheck.implementation.local.layout import free_ports

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -25,7 +24,7 @@ from tests.real.diagnosis.truth import (
 )
 from tests.real.diagnosis.views import EVERYTHING, LOGS_ONLY, VIEWS, write_view
 from tests.real.diagnosis.visibility import must_show, shows_fault, shows_final_state
-from tests.real.ensemble import is_installed
+from tests.real.jars import DEBIAN, require_build
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -222,10 +221,10 @@ def test_scoring_no_recordings_fails(tmp_path: Path) -> None:
 
 
 @pytest.fixture
-def installed_release(monkeypatch: pytest.MonkeyPatch) -> None:
-    if not is_installed():
-        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
-        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
+def installed_release(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """Let campaigns draw only Debian's build, so that a seed means the same on every machine."""
+    require_build(DEBIAN)
+    monkeypatch.setattr("tests.real.jars.CACHE", tmp_path / "no-releases")
     monkeypatch.delenv("ZOOKEEPER_JARS", raising=False)
 
 

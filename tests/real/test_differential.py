@@ -15,7 +15,7 @@ from tests.real.differential.comparison import (
     start_server,
     write_random_program,
 )
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

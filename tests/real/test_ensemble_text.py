@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 
-from tests.real.ensemble import JARS, is_installed
+from tests.real.jars import JARS, is_installed
 from zabcheck.checker import UsageError
 from zabcheck.formats.config.config_string import format_ensemble
 from zabcheck.formats.config.zoo_cfg import read_ensemble

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 import sys
@@ -16,7 +15,8 @@ from kazoo.exceptions import NodeExistsError
 from kazoo.retry import KazooRetry
 from kazoo.security import make_acl, make_digest_acl
 
-from tests.real.ensemble import JARS, TIMEOUT, Ensemble, is_installed
+from tests.real.ensemble import TIMEOUT, Ensemble
+from tests.real.jars import DEBIAN, JARS, require_build
 from zabcheck.implementation.disk.log_files import TransactionLog
 
 if TYPE_CHECKING:
@@ -93,9 +93,7 @@ def run_workload(client: KazooClient, name: str, hosts: str) -> None:
     "stop_signals", [*permutations([signal.SIGTERM, signal.SIGKILL])], ids=["stop", "kill"]
 )
 def test_implementations_recover_each_others_data(tmp_path: Path, stop_signals) -> None:
-    if not is_installed():
-        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
-        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
+    require_build(DEBIAN)
     server = SwitchableServer(tmp_path)
     hosts = f"127.0.0.1:{server.clients[1]}"
     client = KazooClient(

@@ -14,7 +14,8 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 import zabcheck
 from tests.implementation.local.test_links import list_leaders
-from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import is_installed
 from tests.real.mixed import run_mixed_ensemble
 from zabcheck.conformance.recipes.driver import SILENT_LOGGER
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports

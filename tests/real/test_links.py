@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.local.test_links import list_leaders
-from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import is_installed
 from tests.real.mixed import run_mixed_ensemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 

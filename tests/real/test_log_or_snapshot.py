@@ -11,7 +11,8 @@ import pytest
 
 from tests.implementation.group import ensemble as members
 from tests.implementation.local.test_ensemble import Writer
-from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import is_installed
 from tests.real.mixed import run_mixed_ensemble
 from tests.real.test_mixed import force_leader
 from tests.waiting import wait_until

@@ -11,7 +11,8 @@ from kazoo.client import KazooClient
 
 from tests.implementation.campaign import Campaign
 from tests.implementation.local.test_ensemble import Writer, assert_nothing_lost, list_children
-from tests.real.ensemble import TIMEOUT, is_installed
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import is_installed
 from tests.real.mixed import OURS, MixedEnsemble, run_mixed_ensemble
 from tests.waiting import wait_until, wait_until_logged
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports

@@ -26,7 +26,7 @@ from tests.real.diagnosis.random_operator.truth import (
 from tests.real.diagnosis.record import run_plans
 from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.diagnosis.writes import Mix
-from tests.real.ensemble import folders
+from tests.real.jars import find_builds
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
 
 ALL = (1, 2, 3)
@@ -180,7 +180,9 @@ def test_observes_a_loss_only_when_a_quorum_is_wiped(tmp_path) -> None:
             seed, 3, 60, Storage(has_log_dir=True, compression="gz"), False, actions, ALL, Mix()
         )
 
-    lines = list(run_plans(tmp_path, [make_plan(0, (1,)), make_plan(1, ALL)], folders(), 2, runner.__name__))
+    lines = list(
+        run_plans(tmp_path, [make_plan(0, (1,)), make_plan(1, ALL)], find_builds(), 2, runner.__name__)
+    )
     assert all("recorded" in line for line in lines), lines
     intact, lossy = load_run(tmp_path / "0"), load_run(tmp_path / "1")
     assert (derive_truth(intact), intact.ends_equal) == (Truth.NO_LOSS, True)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.implementation.pipelines import find_differences
-from tests.real.ensemble import JARS, folders, is_installed
+from tests.real.jars import DEBIAN, list_tested_builds, require_build
 from tests.real.mixed import OURS, run_mixed_ensemble
 from tests.real.test_mixed import force_leader
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
@@ -16,21 +16,17 @@ from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = [
-    pytest.mark.servers,
-    pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed"),
-]
-SOFTWARE = {
-    release: "installed" if jars == JARS[0].parent else str(jars) for release, jars in folders().items()
-}
+pytestmark = pytest.mark.servers
 
 
-@pytest.mark.parametrize("theirs", SOFTWARE.values(), ids=SOFTWARE)
+@pytest.mark.parametrize("build", list_tested_builds())
 @pytest.mark.parametrize(("we_lead", "seeds"), [(True, (0, 1)), (False, (2, 3))], ids=["leads", "follows"])
 def test_pipelined_responses_match_sequential_apache_responses(
-    tmp_path: Path, theirs: str, seeds: tuple[int, ...], *, we_lead: bool
+    tmp_path: Path, build: str, seeds: tuple[int, ...], *, we_lead: bool
 ) -> None:
     """Servers 1 and 2 are followers and 4 and 5 observers, one of each implementation; server 3 leads."""
+    jars = require_build(build)
+    theirs = "installed" if build == DEBIAN else str(jars)
     layout = EnsembleLayout(
         tmp_path,
         observers=2,

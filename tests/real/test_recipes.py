@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 from tests.real.recipes import RunStats, make_ensemble, run_recipe
 from zabcheck.model import RECIPES
 

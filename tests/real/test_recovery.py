@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-import os
 import shutil
+from random import Random
 
 import pytest
 
-from tests.real.ensemble import installed
-from tests.real.plans.trial import change_files
+from tests.compatibility.plan_client import follow
+from tests.real.diagnosis.cluster import Server
+from tests.real.jars import require_build
+from tests.real.plans.trial import Trial
 from tests.real.recovery.__main__ import compare
 from tests.real.recovery.directories import list_files
 from tests.real.test_remedies import Deployment
+from zabcheck.implementation.local.apache import build_classpath, detect_release
 from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.traces.results.advice import AdviceKind
 
@@ -19,15 +22,12 @@ pytestmark = [pytest.mark.slow, pytest.mark.servers, pytest.mark.filterwarnings(
 
 
 @pytest.fixture
-def releases():
-    if not (releases := installed()):
-        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
-        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
-    return releases
+def jars():
+    return require_build()
 
 
-def test_predicts_whether_and_where_servers_start(releases, tmp_path):
-    release = next(iter(releases.items()))
+def test_predicts_whether_and_where_servers_start(jars, tmp_path):
+    release = detect_release(jars), build_classpath(jars)
     results = [
         *compare(tmp_path, range(12), *release, in_one_jvm=True),
         *compare(tmp_path, range(2), *release),
@@ -87,8 +87,8 @@ def apply_repair(ensemble):
 
 
 @pytest.fixture
-def ensemble(releases, tmp_path):
-    ensemble = Deployment(tmp_path, next(iter(releases.values())))
+def ensemble(jars, tmp_path):
+    ensemble = Deployment(tmp_path, build_classpath(jars))
     yield ensemble
     ensemble.stop()
 
@@ -128,13 +128,21 @@ def lagging(request, ensemble):
 
 
 def follow_plan(ensemble):
-    stop, *steps = serialize_plan(ensemble.request_advice(AdviceKind.FOLLOW_PLAN).plan)["steps"]
-    for sid in ensemble.processes.keys() & stop["servers"]:
+    """Carry out the plan with the program that was written for release 0.5.0."""
+
+    class Member(Server):
+        def start(self):
+            ensemble.start(self.sid)
+            self.process = ensemble.processes[self.sid]
+
+    steps = serialize_plan(ensemble.request_advice(AdviceKind.FOLLOW_PLAN).plan)["steps"]
+    for sid in ensemble.processes.keys() & steps[0]["servers"]:
         ensemble.kill(sid)
-    for step in steps:
-        change_files(step, {sid: ensemble.get_home(sid) for sid in ensemble.clients})
-        for sid in step["servers"] if step["kind"] == "start" else ():
-            ensemble.start(sid)
+    servers = {
+        sid: Member(sid, ensemble.get_home(sid), port, 0, 0, None) for sid, port in ensemble.clients.items()
+    }
+    follow(steps, servers, trial := Trial([], is_plan_shared=True), Random(0))
+    assert (trial.is_serving, trial.most_leaders) == (True, 1)
     ensemble.write(3)
     ensemble.assert_trees_complete()
 

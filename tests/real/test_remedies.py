@@ -17,10 +17,11 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests.real.ensemble import TIMEOUT, Ensemble, installed
+from tests.real.ensemble import TIMEOUT, Ensemble
+from tests.real.jars import require_build
 from tests.real.slow_proxy import open_slow_proxy
 from zabcheck import validate
-from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath, detect_release
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
@@ -434,7 +435,7 @@ def start_stopped_voter(ensemble, stall, stopped):
     assert ensemble.request_advice(AdviceKind.START_PEER, stall).peers == (stopped,)
     ensemble.start(stopped)
     if stall is StallKind.PROMOTION and find_bug("ZOOKEEPER-4685") in list_release_bugs(
-        next(iter(installed()))
+        detect_release(require_build())
     ):
         # The guide's second step, for a leader that has mistaken the ACK of the change for that of NEWLEADER.
         ensemble.wait_for_lines(stopped, b"following - broadcast", 1)
@@ -576,11 +577,7 @@ def test_all_advice_is_tested_or_read_only():
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("repair", CASES, ids=lambda repair: repair.__name__.removeprefix("repair_"))
 def test_advice_restores_the_complete_tree_on_all_servers(repair, tmp_path):
-    releases = installed()
-    if not releases:
-        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
-        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
-    ensemble = Deployment(tmp_path, next(iter(releases.values())), SIZES.get(repair, 3))
+    ensemble = Deployment(tmp_path, build_classpath(require_build()), SIZES.get(repair, 3))
     try:
         repair(ensemble)
         ensemble.write(3)

@@ -15,7 +15,7 @@ from kazoo.protocol.serialization import Create2
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 import zabcheck
-from tests.real.ensemble import folders
+from tests.real.jars import list_tested_builds, require_build
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.ensemble import ask
@@ -135,13 +135,13 @@ def read_reports(ensemble: ApacheEnsemble, word: str) -> ServerReports:
     return ServerReports(tuple(filter(None, reports)))
 
 
-@pytest.fixture(params=list(folders()))
+@pytest.fixture(params=list_tested_builds())
 def ensemble(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ApacheEnsemble]:
     port = free_ports(3)[0]
     layout = EnsembleLayout(
         tmp_path / "live", client_port=port, sync_limit=40, settings=SETTINGS, direct=True
     )
-    ensemble = ApacheEnsemble(layout, folders()[request.param])
+    ensemble = ApacheEnsemble(layout, require_build(request.param))
     for sid, method in COMPRESSION.items():
         add_settings(ensemble, sid, f"snapshot.compression.method={method}")
     add_settings(ensemble, 2, f"dataLogDir={layout.home(2) / 'txnlog'}")

@@ -16,12 +16,14 @@ import pytest
 from tests.implementation import acl_ids
 from tests.implementation.client_requests import create, multi, set_acl, set_data, versioned
 from tests.implementation.raw_client import RawClient
-from tests.real.ensemble import TIMEOUT, Ensemble, installed
+from tests.real.ensemble import TIMEOUT, Ensemble
+from tests.real.jars import DEBIAN, PINNED, require_build
 from zabcheck.formats import jute
 from zabcheck.formats.data_tree import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from zabcheck.formats.jute import Acl
 from zabcheck.implementation.clients.acl import authenticate
 from zabcheck.implementation.clients.opcodes import OpCode
+from zabcheck.implementation.local.apache import build_classpath, detect_release
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -210,11 +212,12 @@ class Client:
         return [*frames, b""]
 
 
-@pytest.mark.parametrize("release", sorted(installed().keys() & {"3.8.0", "3.9.5"}))
+@pytest.mark.parametrize("build", [DEBIAN, *PINNED])
 @pytest.mark.parametrize("count", [300, 1500])
-def test_random_requests_get_same_responses(tmp_path: Path, release: str, count: int) -> None:
+def test_random_requests_get_same_responses(tmp_path: Path, build: str, count: int) -> None:
+    release = detect_release(jars := require_build(build))
     settings = ["maxSessionTimeout=600000", "forceSync=no"]  # no session may expire during the test
-    real = Ensemble(tmp_path / "real", 1, jars=installed()[release], extra_settings=settings)
+    real = Ensemble(tmp_path / "real", 1, jars=build_classpath(jars), extra_settings=settings)
     ours = Ensemble(tmp_path / "ours", 1, extra_settings=settings)
     process = subprocess.Popen(
         [sys.executable, "-m", "zabcheck", "server", "zoo.cfg", "--release", release], cwd=ours.folder / "s1"
@@ -225,9 +228,7 @@ def test_random_requests_get_same_responses(tmp_path: Path, release: str, count:
         requests = RequestGenerator(seed=1)
         for xid, (kind, body) in enumerate([*list_access_requests(), *(requests() for _ in range(count))], 1):
             mine, theirs = (client.ask(xid, kind, body) for client in clients)
-            if (
-                release == "3.8.0"
-            ):  # Debian's build fixes ZOOKEEPER-4799, so it withholds events for unreadable znodes
+            if build == DEBIAN:  # it fixes ZOOKEEPER-4799, so it withholds events for unreadable znodes
                 mine = [frame for frame in mine if frame in theirs or not frame.startswith(EVENT)]
             assert mine == theirs, f"request {xid}, type {kind} {body!r}: {mine}, there {theirs}"
     finally:

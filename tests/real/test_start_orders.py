@@ -9,7 +9,7 @@ import pytest
 from tests.real.diagnosis.cluster import Storage
 from tests.real.diagnosis.random_operator.plan import Action, Kind, OperatorPlan
 from tests.real.diagnosis.record import run_plans
-from tests.real.ensemble import folders
+from tests.real.jars import find_builds
 from tests.real.restart import record
 from tests.real.restart.plan import draw_outage
 from tests.real.restart.record import Outage, Znode
@@ -79,9 +79,11 @@ def test_predicts_a_safe_and_a_harmful_order_with_a_lagging_and_a_wiped_server(t
     plan = OperatorPlan(
         0, 3, 20, Storage(has_log_dir=True), False, tuple(Action(*step, pause=1.5) for step in steps), ALL
     )
-    [line] = run_plans(tmp_path, [plan], folders(), 1, record.__name__)
+    [line] = run_plans(tmp_path, [plan], find_builds(), 1, record.__name__)
     assert "recorded" in line
-    recommended, other = score_set(tmp_path / "0", Starter(folders(), tmp_path), all_orders=False).comparisons
+    recommended, other = score_set(
+        tmp_path / "0", Starter(find_builds(), tmp_path), all_orders=False
+    ).comparisons
     assert (recommended.start.leader, recommended.did_harm, recommended.misses) == (3, False, set())
     assert (other.order.first, other.order.is_harmful, other.misses) == ((1, 2), True, set())
     assert other.lost

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import sys
 from typing import TYPE_CHECKING, Any
@@ -11,7 +10,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from kazoo.client import KazooClient
 
-from tests.real.ensemble import Ensemble, is_installed
+from tests.real.ensemble import Ensemble
+from tests.real.jars import DEBIAN, require_build
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,9 +33,7 @@ def validate(folder: Path) -> tuple[int, dict[str, Any]]:
 
 @pytest.fixture(scope="module")
 def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    if not is_installed():
-        assert "ZABCHECK_ZOOKEEPER" not in os.environ, "ZooKeeper is required, and not installed"
-        pytest.skip("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
+    require_build(DEBIAN)
     folder = tmp_path_factory.mktemp("ensemble")
     # The sessions of these servers are small, negative, and similar to a TTL marker. The setting makes each server
     # find a session's ephemeral znodes by their owner.

@@ -11,7 +11,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.errors import is_one_error
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 from zabcheck.conformance.builds.fuzzy_snapshots import SNAPSHOT_SCHEDULES
 from zabcheck.conformance.builds.result import Departure, Evidence, EvidenceKind, Outcome, ScheduleResult
 from zabcheck.conformance.builds.schedule import load_schedules

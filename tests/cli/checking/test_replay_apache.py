@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.processes import list_apache_servers
-from tests.real.ensemble import folders
+from tests.real.jars import list_tested_builds, require_build
 from zabcheck import validate
 from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.conformance.divergence import DivergenceKind
-from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, detect_release
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.reports.result_reader import read_result
 
@@ -81,20 +81,22 @@ def test_a_stock_leader_sends_trunc_where_the_fixed_model_sends_diff(lost: Path,
 
 
 @pytest.mark.parametrize("goal", ["UnannouncedCommitSurvives", "LeaderOnlyProposalTruncated"])
-def test_witness_of_failover_replays(goal: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    """Runs on each available release; ``ZOOKEEPER_JARS`` adds 3.9.5."""
+@pytest.mark.parametrize("build", list_tested_builds())
+def test_witness_of_failover_replays(
+    build: str, goal: str, zabcheck: Callable[..., Any], tmp_path: Path
+) -> None:
     path = tmp_path / "witness.json"
-    for release, jars in folders().items():
-        options = ("--release", release, "--property", goal, "--witness", goal)
-        assert zabcheck("check", "failover", *options, "--json", path).status == 0
-        outcome = zabcheck("replay", path, "--jars", jars, "--json", "-")
-        assert outcome.status == 0, outcome
-        result = json.loads(outcome.out)
-        servers = result["servers"]
-        assert (result["verdict"], servers["agree"]) == ("reached", True)
-        assert servers["expansion"]["options"] == {"grain": "fine", "storage": "fine"}
-        assert servers["taken"] == servers["expansion"]["steps"] > result["steps"]
-        assert result["recording"]["verdict"] == "conforms"
+    release = detect_release(jars := require_build(build))
+    options = ("--release", release, "--property", goal, "--witness", goal)
+    assert zabcheck("check", "failover", *options, "--json", path).status == 0
+    outcome = zabcheck("replay", path, "--jars", jars, "--json", "-")
+    assert outcome.status == 0, outcome
+    result = json.loads(outcome.out)
+    servers = result["servers"]
+    assert (result["verdict"], servers["agree"]) == ("reached", True)
+    assert servers["expansion"]["options"] == {"grain": "fine", "storage": "fine"}
+    assert servers["taken"] == servers["expansion"]["steps"] > result["steps"]
+    assert result["recording"]["verdict"] == "conforms"
 
 
 def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path, golden) -> None:

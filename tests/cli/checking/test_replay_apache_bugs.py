@@ -1,7 +1,6 @@
 """Replays the counterexamples of known bugs on releases of Apache ZooKeeper with and without the bug.
 
-``ZOOKEEPER_JARS`` lists the jar directories of further releases, separated like ``PATH``. PyPI's pyspark 3.3,
-3.5, 4.0 and 4.1 ship the jars of 3.6.2, 3.6.3, 3.9.3 and 3.9.4.
+``ZOOKEEPER_JARS`` adds the other releases of the table.
 """
 
 from __future__ import annotations
@@ -13,7 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.real.ensemble import folders
+from tests.real.jars import list_tested_builds, require_build
+from zabcheck.implementation.local.apache import detect_release
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -22,40 +22,40 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 # (bug, search options, affected releases, fixed release, pattern of the diverging transition)
 ROWS = [
-    ("trunc-of-committed", "--property P1s --crashes 2", "3.8.0, 3.9.4, 3.9.5", None, None),
-    ("ZOOKEEPER-1549", "--property P2 --crashes 2", "3.8.0, 3.9.4", None, None),
-    ("ZOOKEEPER-5094", "--property MemDisk --crashes 2", "3.8.0, 3.9.4", None, None),
-    ("ZOOKEEPER-4643", "--bug ZOOKEEPER-4643", "3.8.0", "3.9.4", "learner_continue_sync"),
+    ("trunc-of-committed", "--property P1s --crashes 2", "3.8.0, 3.9.6", None, None),
+    ("ZOOKEEPER-1549", "--property P2 --crashes 2", "3.8.0, 3.9.6", None, None),
+    ("ZOOKEEPER-5094", "--property MemDisk --crashes 2", "3.8.0, 3.9.6", None, None),
+    ("ZOOKEEPER-4643", "--bug ZOOKEEPER-4643", "3.8.0", "3.9.6", "learner_continue_sync"),
     (
         "ZOOKEEPER-4646",
         "--release 3.8.0 --property LeaderLogCompleteness",
         "3.8.0",
-        "3.9.4",
+        "3.9.6",
         "log_thread_write",
     ),
     (
         "ZOOKEEPER-4685",
         "--release 3.8.0 --property AckConsistent",
         "3.6.3, 3.8.0",
-        "3.9.4",
+        "3.9.6",
         "log_thread_write",
     ),
     (
         "ZOOKEEPER-4394",
         "--release 3.8.0 --property CommitConsistent",
         "3.6.3, 3.8.0",
-        "3.9.4",
+        "3.9.6",
         "learner_process_commit",
     ),
     (
         "ZOOKEEPER-3023",
         "--release 3.8.0 --property StateConsistent",
         "3.8.0",
-        "3.9.4",
+        "3.9.6",
         "learner_continue_sync",
     ),
-    ("ZOOKEEPER-4712", "--release 3.8.0 --property P2", "3.6.3, 3.8.0", "3.9.4", "learner_notice_end"),
-    ("ZOOKEEPER-3911", "--release 3.6.2 --property AckDurability", "3.6.2", "3.9.4", "learner_continue_sync"),
+    ("ZOOKEEPER-4712", "--release 3.8.0 --property P2", "3.6.3, 3.8.0", "3.9.6", "learner_notice_end"),
+    ("ZOOKEEPER-3911", "--release 3.6.2 --property AckDurability", "3.6.2", "3.9.6", "learner_continue_sync"),
     (
         "ZOOKEEPER-3642",
         "--release 3.6.2 --property MemDisk --crashes 2",
@@ -75,7 +75,7 @@ ROWS = [
     (
         "ZOOKEEPER-2354",
         "--release 3.6.2 --property EpochFiles --crashes 2",
-        "3.6.2, 3.6.3, 3.8.0, 3.9.4",
+        "3.6.2, 3.6.3, 3.8.0, 3.9.6",
         None,
         None,
     ),
@@ -100,7 +100,7 @@ def test_only_affected_releases_reproduce_the_bug(
     tmp_path: Path,
 ) -> None:
     """A fixed release must diverge at the transition that its row names."""
-    jars = folders()
+    jars = {detect_release(folder): folder for folder in map(require_build, list_tested_builds())}
     releases = jars.keys() & {*affected.split(", "), fixed}
     if not releases:
         pytest.skip(f"no jars of a release for {bug}")

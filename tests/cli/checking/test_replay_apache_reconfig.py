@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.real.ensemble import folders
+from tests.real.jars import require_build
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.cli.checking.conform import list_scopes, make_evaluator
 from zabcheck.conformance.apache.replay import replay_on_apache
+from zabcheck.implementation.local.apache import detect_release
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.server import Phase
 
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-pytestmark = [pytest.mark.servers, pytest.mark.skipif(not folders(), reason="no ZooKeeper is installed")]
+pytestmark = pytest.mark.servers
 
 # A schedule of model steps. ``*`` runs fair, fault-free transitions until none is enabled.
 VOID_ACK = """elect 3 (1, 2, 3); *; leader_process_reconfig 3 replace 3 by 4;
@@ -31,7 +32,7 @@ connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; le
 
 
 def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
-    release, jars = max(folders().items())
+    release = detect_release(jars := require_build())
     model = make_evaluator(
         list_scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None
     )
@@ -67,7 +68,7 @@ def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) 
 
 
 def test_servers_activate_a_change_early(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
-    (release, jars), run = max(folders().items()), tmp_path / "run.json"
+    release, run = detect_release(jars := require_build()), tmp_path / "run.json"
     bounds = f"--release {release} --reconfigurations 1 --change remove --crashes 0 --transactions 0 --storage fine"
     zabcheck("check", "zookeeper", *bounds.split(), "--property", "ConfigurationCommitted", "--json", run)
     servers = json.loads(zabcheck("replay", run, "--on", "apache", "--jars", jars, "--json", "-").out)[

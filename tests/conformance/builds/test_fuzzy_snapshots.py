@@ -1,4 +1,4 @@
-"""The schedules of writes during a snapshot, on Apache ZooKeeper. ZOOKEEPER_JARS adds builds to Debian's."""
+"""The schedules of writes during a snapshot, on Apache ZooKeeper."""
 
 import os
 import shutil
@@ -10,14 +10,15 @@ from pathlib import Path
 import pytest
 
 from tests.cli.processes import list_apache_servers
-from tests.real.ensemble import JARS, folders, is_installed
+from tests.real.jars import JARS, is_installed, list_tested_builds, require_build
 from zabcheck.conformance.builds.fuzzy_snapshots import NEW_ACL, SNAPSHOT_SCHEDULES, SnapshotSchedule
 from zabcheck.conformance.builds.result import EvidenceKind, Outcome
 from zabcheck.conformance.builds.runner import run_schedule
 from zabcheck.formats.disk.snapshot import open_snapshot
 from zabcheck.formats.streams.source import source_from_file
-from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, detect_release
 from zabcheck.model.zookeeper.catalog.releases import list_unmodeled_bugs
+from zabcheck.model.zookeeper.catalog.versions import resolve_release
 
 pytestmark = [
     pytest.mark.servers,
@@ -51,9 +52,9 @@ def test_zookeeper_writes_the_same_snapshots(tmp_path):
 
 
 @pytest.mark.parametrize("schedule", SNAPSHOT_SCHEDULES, ids=lambda schedule: schedule.bug)
-@pytest.mark.parametrize("release", folders())
-def test_build_shows_the_bugs_of_its_release(release, schedule, folder):
-    jars = folders()[release]
+@pytest.mark.parametrize("build", list_tested_builds())
+def test_build_shows_the_bugs_of_its_release(build, schedule, folder):
+    release, _ = resolve_release(detect_release(jars := require_build(build)))
     # Debian has a backport of ZOOKEEPER-4799.
     has_bug = (jars, schedule) == (DEBIAN_JAR_DIR, FAILS) or any(
         bug.name == schedule.bug for bug in list_unmodeled_bugs(release)

@@ -1,17 +1,21 @@
-"""Schedules on Debian's Apache ZooKeeper."""
+"""Schedules on Apache ZooKeeper."""
 
 import dataclasses
 import os
+import re
 import signal
 import socket
 import subprocess
+from types import SimpleNamespace
 
 import pytest
 
 from tests.cli.processes import list_apache_servers
+from tests.real.jars import list_tested_builds, require_build
 from zabcheck.checker import UsageError
-from zabcheck.conformance.apache import ensemble
-from zabcheck.conformance.builds.result import Evidence, EvidenceKind, Outcome
+from zabcheck.conformance.apache import ensemble, jdwp
+from zabcheck.conformance.builds.judges import JUDGES
+from zabcheck.conformance.builds.result import Evidence, EvidenceKind, Judgement, Outcome
 from zabcheck.conformance.builds.runner import run_schedule
 from zabcheck.conformance.builds.schedule import load_schedules
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
@@ -33,9 +37,11 @@ def folder(tmp_path):
     assert list_apache_servers(tmp_path) == []
 
 
-def test_lost_write_is_reproduced(folder):
+@pytest.mark.always  # these builds synchronize a learner in three different ways
+@pytest.mark.parametrize("build", list_tested_builds())
+def test_lost_write_is_reproduced(build, folder):
     progress = []
-    result = run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder, lambda *step: progress.append(step))
+    result = run_schedule(LOST_WRITE, require_build(build), folder, lambda *step: progress.append(step))
     assert result.outcome is Outcome.REPRODUCED, result
     assert result.evidence == (
         Evidence(EvidenceKind.WRITE_ACKNOWLEDGED, (), "/write-1"),
@@ -43,6 +49,46 @@ def test_lost_write_is_reproduced(folder):
     )
     assert (result.steps_followed, result.departure) == (result.total_steps, None)
     assert sorted(set(progress)) == [(done, result.total_steps) for done in range(result.total_steps + 1)]
+
+    log = (folder / "s1/zookeeper.log").read_text()
+    assert re.search(r"(?m)^\S+ \S+ \[myid:1\] - INFO  \[main:(o\.a\.z\.s\.q\.)?QuorumPeerMain@\d+\] - ", log)
+
+
+@pytest.mark.always
+@pytest.mark.parametrize("thread", ["events", "packets"])
+def test_an_exception_in_a_debugger_thread_ends_the_schedule_with_its_reason(thread, folder, monkeypatch):
+    def fail(*_):
+        raise KeyError("injected")
+
+    def on_step(done, _total):
+        progress.append(done)
+        if done == 1 and thread == "events":
+            monkeypatch.setattr(jdwp.BreakpointHit, "read_argument", fail)
+        elif done == 1:
+            monkeypatch.setattr(
+                jdwp, "PACKET_HEADER", SimpleNamespace(size=jdwp.PACKET_HEADER.size, unpack=fail)
+            )
+
+    progress = []
+    result = run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder, on_step)
+    assert (result.outcome, result.evidence) == (Outcome.UNDECIDED, ())
+    assert re.match(r"debugger error on server \d: KeyError: 'injected'", result.error)
+    assert max(progress) < len(LOST_WRITE.setup)
+
+
+def test_an_exception_in_the_debugger_of_a_killed_server_voids_the_judgement(folder, monkeypatch):
+    def judge(inspection):
+        inspection.ensemble.servers[1].vm._events.put(b"")  # noqa: SLF001 - an event that cannot be parsed
+        inspection.ensemble.kill(1)
+        return Judgement(Outcome.NOT_REPRODUCED, ())
+
+    monkeypatch.setitem(JUDGES, LOST_WRITE.judge, judge)
+    schedule = dataclasses.replace(LOST_WRITE, setup=LOST_WRITE.setup[:1], trigger=())
+    result = run_schedule(schedule, DEBIAN_JAR_DIR, folder)
+    assert (result.outcome, result.error.partition(":")[0]) == (
+        Outcome.UNDECIDED,
+        "debugger error on server 1",
+    )
 
 
 def test_stranded_server_is_reproduced_only_after_the_second_crash(folder):

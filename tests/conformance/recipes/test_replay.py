@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.model.recipes.test_recipes import FLAWS
-from tests.real.ensemble import JARS, is_installed
+from tests.real.jars import JARS, is_installed
 from zabcheck import check
 from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.replay import ReplayedRun, replay_trace

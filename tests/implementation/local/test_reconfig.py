@@ -10,7 +10,7 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.implementation.changing import SETTINGS, SUPER, ReconfigCampaign
-from tests.real.ensemble import folders
+from tests.real.jars import is_installed
 from tests.waiting import wait_until, wait_until_logged
 from zabcheck import validate
 from zabcheck.formats.config import dynamic_files
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.servers
 
 @pytest.mark.parametrize("software", [["ours"], ["ours", "installed"]], ids=["alone", "mixed"])
 def test_reconfig_under_load_loses_nothing(tmp_path: Path, software: list[str]) -> None:
-    if "installed" in software and not folders():
+    if "installed" in software and not is_installed():
         pytest.skip("no ZooKeeper is installed")
     report = ReconfigCampaign(tmp_path, 4, 1, software=software).run(rounds=4)
     assert report.is_good, report

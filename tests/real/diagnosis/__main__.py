@@ -1,7 +1,7 @@
 """A seeded campaign that scores `zabcheck validate` against live Apache ZooKeeper ensembles.
 
-`record` runs maintenance and faults on real servers, and saves their files, roles and trees. It uses Debian's release
-and those in ZOOKEEPER_JARS. `score` validates degraded views of each recording, and exits with 1 if a target is missed.
+`record` runs maintenance and faults on real servers, and saves their files, roles and trees. It draws from the
+builds of `tests.real.jars`. `score` validates degraded views of each recording, and exits with 1 if a target is missed.
 `operate` and `score-operator` do the same for a random operator, whose actions may lose transactions. `busy` copies
 each ensemble several times while its clients write, and again after a loss; `score-busy` validates those copies.
 
@@ -32,7 +32,7 @@ from tests.real.diagnosis.random_operator.score import score_operator
 from tests.real.diagnosis.record import record, run_plans
 from tests.real.diagnosis.score import score
 from tests.real.diagnosis.views import VIEWS
-from tests.real.ensemble import folders
+from tests.real.jars import find_builds
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -74,7 +74,7 @@ def main(arguments: list[str] | None = None) -> int:
     parser = build_parser()
     options = parser.parse_args(arguments)
     if options.command in ("record", "operate", "busy"):
-        if not (jar_dirs := folders()):
+        if not (jar_dirs := find_builds()):
             parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
         seeds = range(options.first_seed, options.first_seed + options.ensembles)
         if options.command == "operate":

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import signal
 import socket
@@ -15,8 +14,14 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from tests.real.diagnosis.disk import get_zxid
-from tests.real.ensemble import JARS, TIMEOUT
-from zabcheck.implementation.local.apache import EXTRA_SETTINGS, LOG4J_PROPERTIES, build_java_command
+from tests.real.ensemble import TIMEOUT
+from tests.real.jars import JARS
+from zabcheck.implementation.local.apache import (
+    EXTRA_SETTINGS,
+    build_classpath,
+    build_java_command,
+    write_logging_config,
+)
 
 if TYPE_CHECKING:
     import random
@@ -34,8 +39,6 @@ PORTS_PER_ENSEMBLE = 30
 DISK_NAMES = ("data", "datalog")
 # One more than `autopurge.snapRetainCount`, since the newest snapshot may be unfinished.
 RETAINED_SNAPSHOTS = 4
-# The layout of ZooKeeper's default logging configuration.
-LOGGING = LOG4J_PROPERTIES.replace("%d{ISO8601} ", "%d{ISO8601} [myid:%X{myid}] ")
 SETTINGS = (
     "tickTime=300",
     "initLimit=30",
@@ -47,9 +50,6 @@ SETTINGS = (
 JAVA_OPTIONS = ("-XX:+IgnoreUnrecognizedVMOptions", "-XX:CompileThresholdScaling=30", "-Xms32m")
 CONTAINER_OPTION = "-Dznode.container.checkIntervalMs=500"
 NETTY_PARTS = ("buffer", "common", "handler", "transport", "codec")
-SERVER_JAR = re.compile(
-    r"zookeeper-|metrics-core|snappy-java|commons-(io|cli)|netty-(buffer|common|handler|transport|codec)"
-)
 
 
 class HarnessError(Exception):
@@ -65,12 +65,11 @@ class Release:
 
 
 def select_jars(jar_dir: Path) -> list[Path]:
-    """Return a short class path for a release. All releases log through Debian's log4j 1, which starts fastest."""
+    """Return the class path of a build."""
     if jar_dir == JARS[0].parent:
         # Quorum TLS uses Netty to recognize a handshake.
         return [*JARS, jar_dir / "snappy-java.jar", *(jar_dir / f"netty-{part}.jar" for part in NETTY_PARTS)]
-    own = [jar for jar in sorted(jar_dir.resolve().glob("*.jar")) if SERVER_JAR.match(jar.name)]
-    return [JARS[0].with_name("slf4j-api.jar"), *JARS[1:], *own]
+    return build_classpath(jar_dir)
 
 
 @dataclass(frozen=True)
@@ -330,8 +329,7 @@ class Cluster:
         )
         server.has_log_dir = self.storage.has_log_dir
         (home / "data" / "myid").write_text(f"{server.sid}\n")
-        (home / "conf").mkdir()
-        (home / "conf" / "log4j.properties").write_text(LOGGING)
+        write_logging_config(home)
         server.log.touch()
         if self.authority:
             server.issue_certificate(self.authority)

@@ -21,6 +21,7 @@ from tests.real.diagnosis.maintenance import (
     upgrade,
 )
 from tests.real.diagnosis.scenario import Scenario
+from tests.real.jars import draw_release
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -133,7 +134,8 @@ class Plan:
         snap_count = SMALL_SNAP_COUNT if needs_snapshots else rng.choice([SMALL_SNAP_COUNT, 300])
         cluster.settings = [f"snapCount={snap_count}"]
         cluster.is_dynamic = reconfigure in steps
-        release = scenario.releases[0] if upgrade in steps else rng.choice(scenario.releases)
+        older = scenario.releases[:-1] or scenario.releases
+        release = draw_release(older, self.seed) if upgrade in steps else rng.choice(scenario.releases)
         for _ in range(rng.choice([4, 5] if shrink in steps else [3, 3, 3, 5])):
             cluster.add_server(release)
         if rng.random() < 0.2 or fault is network_faults.partition_observer:

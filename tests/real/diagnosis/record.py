@@ -96,8 +96,7 @@ def run_plans(
     for job in range(jobs):
         port_blocks.put(ports[job::jobs])
     with tempfile.TemporaryDirectory(prefix="zk-classes-") as classes:
-        versions = sorted(jar_dirs, key=lambda version: [part.zfill(3) for part in version.split(".")])
-        releases = [make_release(version, jar_dirs[version], Path(classes)) for version in versions]
+        releases = [make_release(version, jars, Path(classes)) for version, jars in jar_dirs.items()]
         if len(pending) > 1:  # an archive takes longer to write than it saves a single ensemble
             for release in releases:
                 dump_classes(release, ports)

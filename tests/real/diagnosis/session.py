@@ -112,7 +112,7 @@ def read_znodes(session: Session, paths: Collection[str]) -> Tree:
             tree[request.path] = [f"error {reply.error}"]
         elif not reply.error and isinstance(request, GetData):
             data, stat = request.deserialize(reply.body, 0)
-            tree[request.path] = [(data or b"").decode(), *stat]
+            tree[request.path] = [(data or b"").decode("latin-1"), *stat]
         elif not reply.error and request.path in tree:
             acl, _ = request.deserialize(reply.body, 0)
             tree[request.path].append(" ".join(f"{entry.perms}:{entry.id.id}" for entry in acl))

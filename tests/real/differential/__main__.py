@@ -20,6 +20,7 @@ from tests.real.differential.comparison import (
     start_server,
     write_random_program,
 )
+from tests.real.jars import draw_release, find_builds
 
 MIN_VERDICT_RATE = 0.9
 CORRECT_ROUNDS = 6
@@ -49,14 +50,14 @@ def is_right(name: str, comparison: Comparison) -> bool:
     )
 
 
-def record(programs: list[Program], folder: Path, rounds: int, jobs: int) -> None:
+def record(programs: list[Program], folder: Path, rounds: int, jobs: int, jars: Path) -> None:
     """Run the programs on a server, except those whose outcomes are in ``folder`` already."""
     missing = [each for each in programs if not (folder / f"{each.file.stem}.json").exists()]
     if not missing:
         return
     context = multiprocessing.get_context("spawn")
     with (
-        start_server(Path(mkdtemp(prefix="server-", dir=folder))) as hosts,
+        start_server(Path(mkdtemp(prefix="server-", dir=folder)), jars) as hosts,
         ProcessPoolExecutor(jobs, context) as pool,
     ):
         runs = []
@@ -112,7 +113,13 @@ def main() -> int:
     fixed_programs = [get_fixed_program(name) for name in args.cases]
     seeds = range(args.first_seed, args.first_seed + args.seeds)
     random_programs = [write_random_program(seed, folder) for seed in seeds]
-    record(fixed_programs + random_programs, folder, args.rounds, args.jobs)
+    builds, programs = find_builds(), fixed_programs + random_programs
+    if not builds:
+        parser.error("ZooKeeper is not installed: make zookeeper-jars")
+    for release, jars in builds.items():
+        drawn = [each for each in programs if draw_release(builds, each.file.stem) == release]
+        sys.stdout.write(f"ZooKeeper {release}: {', '.join(each.file.stem for each in drawn)}\n")
+        record(drawn, folder, args.rounds, args.jobs, jars)
     fixed = {program.file.stem: compare(program, folder) for program in fixed_programs}
     generated = [compare(program, folder) for program in random_programs]
     summarize("fixed programs", list(fixed.values()))

@@ -13,6 +13,7 @@ import zabcheck
 from tests.real.differential.cases import CASES, PROGRAMS, Case
 from tests.real.differential.generator import OUTCOME_PREFIX, generate_program
 from tests.real.ensemble import Ensemble
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath
 from zabcheck.testing.live.rounds import Round, RoundRunner
 
 if TYPE_CHECKING:
@@ -55,9 +56,9 @@ class Comparison:
 
 
 @contextmanager
-def start_server(folder: Path) -> Iterator[str]:
+def start_server(folder: Path, jars: Path = DEBIAN_JAR_DIR) -> Iterator[str]:
     """Run one Apache ZooKeeper server, and yield its address."""
-    ensemble = Ensemble(folder, size=1)
+    ensemble = Ensemble(folder, size=1, jars=build_classpath(jars))
     ensemble.start(1)
     try:
         yield f"127.0.0.1:{ensemble.clients[1]}"

@@ -12,33 +12,18 @@ from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
 
-from platformdirs import user_cache_path
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath, detect_release
+from zabcheck.model.zookeeper.catalog.versions import resolve_release
 
-from tests.real.ensemble import folders
-from zabcheck.implementation.local.apache import build_classpath, detect_release
-
-# Where `make zookeeper-jars` puts release 3.9.5.
-DOWNLOADED = user_cache_path("zabcheck") / "clients/jars"
-# Debian's 3.8.0 has the fix for CVE-2024-23944, which makes replay read ACLs, as in 3.8.4.
-BACKPORTED = {"3.8.0": "3.8.4"}
 FAULTS = ("failed_at", "unlisted", "unreadable", "wrong_acl", "low_cversion")
 JVM_OPTIONS = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData")
-LIBRARIES = ("zookeeper-", "slf4j-api", "metrics-core", "snappy-java", "commons-io", "netty-")
 
 
-def find_jars(release):
-    """Return the directory with the jars of a release, or ``None``."""
-    available = folders()
-    if available and any(DOWNLOADED.glob("zookeeper-3*.jar")):
-        available.setdefault(detect_release(DOWNLOADED), DOWNLOADED)
-    return available.get(release)
-
-
-def list_jars(folder, *libraries):
-    """Return a class path. A JVM starts much faster without the hundreds of other jars that Spark has."""
-    if not any(folder.glob("spark-*.jar")):
-        return build_classpath(folder)
-    return [jar for jar in sorted(folder.iterdir()) if jar.name.startswith((*LIBRARIES, *libraries))]
+def get_rule_release(jars):
+    """Return the cataloged release that loads a snapshot as this build does."""
+    release, _ = resolve_release(detect_release(jars))
+    # Debian has the fix for CVE-2024-23944, which makes replay read ACLs.
+    return "3.8.4" if (jars, release) == (DEBIAN_JAR_DIR, "3.8.0") else release
 
 
 @cache
@@ -46,7 +31,7 @@ def compile_programs(folder):
     """Return a class path with the programs."""
     classes = tempfile.mkdtemp()
     atexit.register(shutil.rmtree, classes)
-    classpath = ":".join(map(str, [*list_jars(folder), classes]))
+    classpath = ":".join(map(str, [*build_classpath(folder), classes]))
     options = [*(f"-J{option}" for option in JVM_OPTIONS), "-proc:none", "-nowarn", "-d", classes]
     subprocess.run(["javac", *options, "-cp", classpath, *Path(__file__).parent.glob("*.java")], check=True)
     return classpath
@@ -57,7 +42,8 @@ def run_program(folder, name, *arguments):
     command = [
         "java",
         *JVM_OPTIONS,
-        "-Dslf4j.internal.verbosity=ERROR",
+        # Unless it is configured, Logback writes to standard output, which carries the answers.
+        f"-Dlogback.configurationFile={Path(__file__).with_name('logback.xml')}",
         "-cp",
         compile_programs(folder),
         name,

@@ -9,15 +9,13 @@ from dataclasses import dataclass
 
 from kazoo.exceptions import MarshallingError
 
-from tests.real.ensemble import JARS, TIMEOUT
-from tests.real.loader.oracle import Load, ask, list_jars, run_program
+from tests.real.ensemble import TIMEOUT
+from tests.real.loader.oracle import Load, ask, run_program
 from tests.real.recovery.directories import COMPRESSIONS, list_files
 from tests.real.test_remedies import Deployment
 from tests.waiting import wait_until
-from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
+from zabcheck.implementation.local.apache import build_classpath
 
-# These start faster than the log4j 2 of Spark.
-LOGGING_JARS = [DEBIAN_JAR_DIR / "slf4j-api.jar", *JARS[1:]]
 # The weights of renew, grant and other, and the percentage of new ACLs, that make a fault likely.
 MIXES = {
     "unlisted": (4, 0, 4, 0),
@@ -53,7 +51,7 @@ def get_zxid(path):
 
 class BusyServers(Deployment):
     def __init__(self, folder, jars, setup):
-        super().__init__(folder / "servers", [*LOGGING_JARS, *list_jars(jars)], setup.servers)
+        super().__init__(folder / "servers", build_classpath(jars), setup.servers)
         self.setup, self._jar_dir, self._links = setup, jars, folder / "links/version-2"
         self._log_dir = "txn" if setup.has_log_dir else "data"
         settings = {"dataLogDir": f"./{self._log_dir}", "snapCount": setup.snap_count}

@@ -1,6 +1,6 @@
 """A seeded campaign that carries out zabcheck's recovery plans on Apache ZooKeeper.
 
-`record` stops busy ensembles and damages their disks. It uses Debian's release and those in ZOOKEEPER_JARS. `score`
+`record` stops busy ensembles and damages their disks. It draws from the builds of `tests.real.jars`. `score`
 follows the plan for each set on real servers, and exits with 1 if a target is missed. It saves each trial in
 FOLDER/trials and does not repeat it, so delete that folder after a change to zabcheck. A set keeps its ports: without
 network namespaces, which need root, score with one job.
@@ -15,7 +15,7 @@ from pathlib import Path
 from tests.real.diagnosis.record import run_plans
 from tests.real.diagnosis.score import list_recordings
 from tests.real.diagnosis.truth import OBSERVATION_NAME
-from tests.real.ensemble import folders
+from tests.real.jars import find_builds
 from tests.real.plans import record, trial
 from tests.real.plans.score import score
 
@@ -37,7 +37,7 @@ def build_parser() -> argparse.ArgumentParser:
 def main(arguments: list[str] | None = None) -> int:
     parser = build_parser()
     options = parser.parse_args(arguments)
-    if not (jar_dirs := folders()):
+    if not (jar_dirs := find_builds()):
         parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
     folder = options.folder.resolve()
     if options.command == "record":

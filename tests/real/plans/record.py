@@ -25,6 +25,7 @@ from tests.real.diagnosis.random_operator.run import name_transaction
 from tests.real.diagnosis.scenario import Scenario
 from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.diagnosis.writes import Mix
+from tests.real.jars import draw_release
 from tests.real.plans import damage
 from tests.real.plans.migrations import MIGRATIONS, RECONFIGURATIONS
 
@@ -128,7 +129,7 @@ def main(job: Job) -> None:
         is_dynamic=migration in RECONFIGURATIONS,
         storage=Storage.draw(rng),
     )
-    release = job.releases[job.plan.seed % len(job.releases)]
+    release = draw_release(job.releases, job.plan.seed)
     for _ in range(5 if rng.random() < 0.12 else 3):
         cluster.add_server(release)
     if rng.random() < 0.2:

@@ -1,7 +1,7 @@
 """Scores the predictions: ``python -m tests.real.recovery FOLDER FIRST_SEED COUNT``.
 
-The seeds alternate between the installed releases. FOLDER keeps the undamaged directories for later runs, and each
-damaged directory whose prediction is wrong.
+The seeds alternate between the builds of `tests.real.jars`. FOLDER keeps the undamaged directories for later runs,
+and each damaged directory whose prediction is wrong.
 """
 
 from __future__ import annotations
@@ -11,10 +11,11 @@ import shutil
 import sys
 from pathlib import Path
 
-from tests.real.ensemble import installed
+from tests.real.jars import find_builds
 from tests.real.recovery.directories import write_damaged, write_originals
 from tests.real.recovery.oracle import Start, load_in_one_jvm, start_server
 from zabcheck import validate
+from zabcheck.implementation.local.apache import build_classpath
 
 
 def predict(data_dir, release):
@@ -49,10 +50,12 @@ def main():
         "--one-jvm", action="store_true", help="call the loading code instead of starting servers"
     )
     options = parser.parse_args()
-    releases, wrong = installed(), 0
-    for index, (release, jars) in enumerate(releases.items()):
+    releases, wrong = find_builds(), 0
+    for index, (release, jars) in enumerate(list(releases.items())[: options.count]):
         seeds = range(options.first_seed + index, options.first_seed + options.count, len(releases))
-        results = compare(options.folder.resolve(), seeds, release, jars, in_one_jvm=options.one_jvm)
+        results = compare(
+            options.folder.resolve(), seeds, release, build_classpath(jars), in_one_jvm=options.one_jvm
+        )
         for seed, faults, prediction, start in results:
             wrong += prediction != start
             verdict = "right" if prediction == start else f"WRONG, predicted {prediction}"

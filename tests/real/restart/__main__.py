@@ -1,7 +1,7 @@
 """A seeded campaign that scores `zabcheck check restart` against Apache ZooKeeper.
 
-`record` lets a random operator stop an ensemble and damage its disks. It uses Debian's release and those in
-ZOOKEEPER_JARS. `score` starts real servers on copies of each set of directories, in the recommended order and in one
+`record` lets a random operator stop an ensemble and damage its disks. It draws from the builds of
+`tests.real.jars`. `score` starts real servers on copies of each set of directories, in the recommended order and in one
 other, and exits with 1 if a target is missed. Each start is saved with its set, and is not repeated.
 """
 
@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 from tests.real.diagnosis.record import run_plans
-from tests.real.ensemble import folders
+from tests.real.jars import find_builds
 from tests.real.restart import record
 from tests.real.restart.plan import draw_outage
 from tests.real.restart.score import score
@@ -35,7 +35,7 @@ def build_parser() -> argparse.ArgumentParser:
 def main(arguments: list[str] | None = None) -> int:
     parser = build_parser()
     options = parser.parse_args(arguments)
-    if not (jar_dirs := folders()):
+    if not (jar_dirs := find_builds()):
         parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
     if options.command == "score":
         return 0 if score(options.folder, options.seed, jar_dirs, all_orders=options.all_orders) else 1

@@ -1,4 +1,4 @@
-"""Draws a busy ensemble from a seed. Any 14 consecutive seeds end with each loss on each of two releases."""
+"""Draws a busy ensemble from a seed. Any seven consecutive seeds end with each loss."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from tests.real.diagnosis.cluster import Cluster, Storage
 from tests.real.diagnosis.maintenance import AUTOPURGE
 from tests.real.diagnosis.scenario import Scenario
 from tests.real.diagnosis.writes import Mix
+from tests.real.jars import draw_release
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -40,7 +41,7 @@ class BusyPlan:
             folder, list(ports), settings=settings, is_dynamic=rng.random() < 0.3, storage=Storage.draw(rng)
         )
         mix = Mix(ballast=rng.choice((300, 1000)), has_replay_hazards=rng.random() < 0.15)
-        release = releases[self.seed % len(releases)]
+        release = draw_release(releases, self.seed)
         for _ in range(5 if rng.random() < 0.15 else 3):
             cluster.add_server(release)
         if rng.random() < 0.25:

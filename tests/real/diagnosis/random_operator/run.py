@@ -32,6 +32,7 @@ from tests.real.diagnosis.random_operator.truth import (
 from tests.real.diagnosis.session import open_session
 from tests.real.diagnosis.views import cut_logs, link_copy
 from tests.real.diagnosis.writes import MARKER
+from tests.real.jars import draw_release
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -60,7 +61,7 @@ def name_transaction(record: Record) -> str:
 class Runner:
     def __init__(self, job: Job) -> None:
         self.plan = plan = job.plan
-        self.release = job.releases[plan.seed % len(job.releases)]
+        self.release = draw_release(job.releases, plan.seed)
         self.rng = random.Random(plan.seed)
         settings = [f"maxSessionTimeout={SESSION_MILLIS}", f"snapCount={plan.snap_count}"]
         # Without this setting, a single voter would run in standalone mode, which has no epochs.

@@ -1,0 +1,73 @@
+"""The builds of ZooKeeper: Debian's, those of `make zookeeper-jars`, and those in ZOOKEEPER_JARS.
+
+A campaign draws from all of them. A test names its releases, so that its cases do not depend on the machine.
+"""
+
+import os
+import shutil
+from pathlib import Path
+from random import Random
+
+import pytest
+from platformdirs import user_cache_path
+
+from zabcheck.conformance.apache.ensemble import MIN_RELEASE
+from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, detect_release
+from zabcheck.model.zookeeper.catalog.versions import version_key
+
+# Determined at import, before the tests replace the user's cache directory.
+CACHE = user_cache_path("zabcheck") / "zookeeper"
+CHECKSUMS = {path.stem: path for path in Path(__file__).parent.glob("*.sha256")}
+PINNED = sorted(CHECKSUMS, key=version_key)
+DEBIAN = "Debian"
+# The class path of Debian's package.
+JARS = [DEBIAN_JAR_DIR / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
+
+
+def is_installed():
+    """Return whether Debian's package can run."""
+    return shutil.which("java") is not None and all(jar.exists() for jar in JARS)
+
+
+def find_named_builds():
+    folders = filter(None, os.environ.get("ZOOKEEPER_JARS", "").split(os.pathsep))
+    return {detect_release(Path(folder)): Path(folder).resolve() for folder in folders}
+
+
+def find_builds():
+    """Return the jar directory of each release, oldest first. Any other build of Debian's release replaces Debian's.
+
+    Releases before `MIN_RELEASE` are left out: they also lack digests and compressed snapshots.
+    """
+    if not shutil.which("java"):
+        return {}
+    builds = {detect_release(DEBIAN_JAR_DIR): DEBIAN_JAR_DIR} if is_installed() else {}
+    builds |= {folder.name: folder for folder in CACHE.glob("[0-9]*/")} | find_named_builds()
+    releases = [release for release in builds if version_key(release) >= version_key(MIN_RELEASE)]
+    return {release: builds[release] for release in sorted(releases, key=version_key)}
+
+
+def draw_release(releases, seed):
+    """Draw independently of the seed's other choices, of which some rotate and would coincide with a rotation here."""
+    return Random(f"release {seed}").choice(list(releases))
+
+
+def list_tested_builds():
+    """Return the arguments of `require_build` for a test that runs on every kind of release."""
+    return list(dict.fromkeys([DEBIAN, *PINNED, *find_named_builds()]))
+
+
+def require_build(name=None):
+    """Return the jar directory of a release or of `DEBIAN`. Without it, skip the test, or fail it in CI.
+
+    The default is the first build in ZOOKEEPER_JARS, or else Debian's.
+    """
+    name = name or next(iter(find_named_builds()), DEBIAN)
+    if name == DEBIAN:
+        jars, command = is_installed() and DEBIAN_JAR_DIR, "apt-get install --no-install-recommends zookeeper"
+    else:
+        jars, command = find_builds().get(name), f"make zookeeper-jars RELEASES={name}"
+    if not jars:
+        stop = pytest.fail if "ZABCHECK_ZOOKEEPER" in os.environ else pytest.skip
+        stop(f"ZooKeeper is not installed: {command}")
+    return jars
