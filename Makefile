@@ -2,13 +2,16 @@ PYTHON ?= python3
 SCOPE ?=
 ARGS ?=
 
-# .venv holds an ordinary installation, as a user has it; .venv-dev an editable one with the tools.
+# .venv holds the locked packages and an editable installation.
+DEV := .venv/bin/python
 # Where the newest z3-solver has no wheel, as on ARM with an older glibc, pip must take an older one and not compile it.
-PIP := -m pip --disable-pip-version-check -q install --only-binary z3-solver
+PIP_INSTALL := --disable-pip-version-check -q install --only-binary z3-solver
 # The lock files are complete. With dependencies, an old pip looks for the newest version of a package with extras.
-LOCKED := $(PIP) --no-compile --no-deps --require-hashes -r
-DEV := .venv-dev/bin/python
-COMPILE := $(DEV) -W ignore -m compileall -qq
+LOCKED := --no-deps --require-hashes -r
+# Installs the lock file $< into the environment of $@. uv is several times faster, but ignores the index in pip.conf.
+INSTALL = .venv/bin/uv pip install -q --python $(@D) --only-binary z3-solver $(LOCKED) $< 2>$(@D)/uv.log || \
+	{ echo "note: installing with pip, because uv failed; see $(@D)/uv.log" >&2; \
+	$(DEV) -m pip --python $(@D) $(PIP_INSTALL) --no-compile $(LOCKED) $<; }
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
 CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch] traces/readers/logs/csrc/*.c) pyproject.toml setup.py
 EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so traces/readers/logs/_templates*.so
@@ -20,13 +23,13 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check gate test test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: check gate test test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
-check: .venv/installed  ## the standard suite; with SCOPE, the model zab with those options
+check: .venv/tests  ## the standard suite; with SCOPE, the model zab with those options
 	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE))
 
-gate: .venv-dev/tests  ## this repository's own gate, zabcheck.toml
+gate: .venv/tests  ## this repository's own gate, zabcheck.toml
 	$(DEV) -m zabcheck gate --no-cache
 
 SERVER_WORKERS ?= 2
@@ -35,33 +38,33 @@ QUICK := $(SPREAD) --tier=quick
 # Each file stays in one worker, so that its shared servers start once.
 SERVERS := -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers
 
-test: .venv-dev/tests  ## the quick tests
+test: .venv/tests  ## the quick tests
 	$(DEV) -m pytest $(QUICK) $(ARGS)
 
 # The server tests often wait, so the others run beside them at a lower priority, and print first.
 # pytest exits with 5 if it selects nothing, which is an error only if both runs do.
-test-all: .venv-dev/installed  ## all tests; with ARGS=tests/traces, all those of one package
+test-all: .venv/tools  ## all tests; with ARGS=tests/traces, all those of one package
 	@log=$$(mktemp); $(DEV) -m pytest $(SERVERS) $(ARGS) >"$$log" 2>&1 & \
 	nice $(DEV) -m pytest $(SPREAD) -m "not servers" $(ARGS); first=$$?; \
 	wait $$!; second=$$?; cat "$$log"; rm "$$log"; \
 	case $$first$$second in 00 | 05 | 50) ;; *) exit 1 ;; esac
 
 # Too long for CI; it needs 5 GB.
-test-refinement: .venv-dev/tests  ## refinement with two crashes and two writes
+test-refinement: .venv/tests  ## refinement with two crashes and two writes
 	$(DEV) -m zabcheck refine failover --election abstract --crashes 2 --transactions 2
 
 # Other golden cases read the files that these tests generate.
 REWRITE_FIRST := tests/conformance/builds/test_generate.py tests/traces/ingest/test_bundled.py tests/gate/test_schema.py \
 	tests/docs/test_recordings.py tests/docs/test_reference.py tests/compatibility/test_surface.py
 
-rewrite: .venv-dev/installed  ## regenerate every recorded and generated file; read the diff afterwards
+rewrite: .venv/tools  ## regenerate every recorded and generated file; read the diff afterwards
 	$(DEV) -m pytest -q --rewrite -m golden $(REWRITE_FIRST)
 	$(DEV) -m pytest -q --rewrite -m golden -rsfE $(SPREAD) $(addprefix --ignore=,$(REWRITE_FIRST)) $(ARGS)
 
-test-servers: .venv-dev/installed  ## reference and Apache servers under kills and partitions
+test-servers: .venv/tools  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest $(SERVERS) $(ARGS)
 
-test-simulation: .venv-dev/tests  ## the reference server under power loss, with fresh seeds; ARGS=--help lists the options
+test-simulation: .venv/tests  ## the reference server under power loss, with fresh seeds; ARGS=--help lists the options
 	$(DEV) -m tests.simulation $(ARGS)
 
 WALK_SECONDS ?= 3600
@@ -69,7 +72,7 @@ WALK_SEED ?= $$($(DEV) -c 'import secrets; print(secrets.randbits(48))')
 WALK_RESULT ?= .simulation/walks.json
 
 # Exit code 3 also follows a stop before the first walk, an interrupt and a lack of memory, so the result decides.
-test-walks: .venv-dev/tests  ## random walks of the ZooKeeper model for an hour, with a fresh seed
+test-walks: .venv/tests  ## random walks of the ZooKeeper model for an hour, with a fresh seed
 	@mkdir -p $(dir $(WALK_RESULT)) && rm -f $(WALK_RESULT)
 	@seed=$(WALK_SEED) && echo "seed: $$seed" && \
 	$(DEV) -m zabcheck simulate $(ARGS) --seed $$seed --max-seconds $(WALK_SECONDS) --json $(WALK_RESULT); [ $$? = 3 ]
@@ -77,41 +80,41 @@ test-walks: .venv-dev/tests  ## random walks of the ZooKeeper model for an hour,
 	ran = walks and walks["steps"] and not walks["failed"] and "time limit" in result["reason"]; \
 	sys.exit(0 if ran else "error: the walks did not run without a violation until the time limit")' <$(WALK_RESULT)
 
-test-clients: .venv-dev/installed $(CLIENTS)/node_modules zookeeper-jars  ## third-party clients
+test-clients: .venv/tools $(CLIENTS)/node_modules spark  ## third-party clients
 	$(DEV) -m pytest --durations 10 -rs tests/real/test_clients.py $(ARGS)
 
 FUZZ_SCALE ?= 200
 
-fuzz: .venv-dev/tests  ## the fuzz tests, with FUZZ_SCALE times as many examples and a new seed
+fuzz: .venv/tests  ## the fuzz tests, with FUZZ_SCALE times as many examples and a new seed
 	ZABCHECK_FUZZ_SCALE=$(FUZZ_SCALE) $(DEV) -m pytest $(SPREAD) --hypothesis-profile random tests/fuzz $(ARGS)
 
-test-projects: .venv-dev/tests $(CLIENTS)/projects  ## model check the kazoo code of eight projects
+test-projects: .venv/tests $(CLIENTS)/projects  ## model check the kazoo code of eight projects
 	$(DEV) -m tests.real.projects $(CLIENTS)/projects $(ARGS)
 
 newest:  ## the same as `make test`, with the newest packages instead of the locked ones
 	rm -rf .venv-newest
 	$(PYTHON) -m venv .venv-newest
-	.venv-newest/bin/python $(PIP) -e .[test]
+	.venv-newest/bin/python -m pip $(PIP_INSTALL) -e .[test]
 	.venv-newest/bin/python -m pytest $(QUICK) $(ARGS)
 
-lint: .venv-dev/installed
+lint: .venv/tools
 	$(DEV) -m ruff check
 	$(DEV) -m ruff format --check
 	$(DEV) -m mypy --platform linux
 
-lint-macos: .venv-dev/installed  ## find calls that macOS lacks
+lint-macos: .venv/tools  ## find calls that macOS lacks
 	$(DEV) -m mypy --platform darwin --cache-dir .mypy_cache/darwin
 
-docs: .venv-docs/installed .venv-dev/installed  ## build the site in site/ and check its links
+docs: .venv-docs/installed .venv/tools  ## build the site in site/ and check its links
 	.venv-docs/bin/python docs/site/pages.py .site
 	$(DEV) docs/site/walkthroughs.py .site/docs/walkthroughs
 	.venv-docs/bin/zensical build --strict
 	.venv-docs/bin/lychee --offline --include-fragments --no-progress --root-dir "$(CURDIR)/site" 'site/**/*.html'
 
-dist: .venv-dev/installed  ## the source distribution, and a portable wheel built from it; needs Linux
+dist: .venv/tools  ## the source distribution, and a portable wheel built from it; needs Linux
 	rm -rf build dist
 	ZABCHECK_CORE=required $(DEV) -m build
-	PATH="$(CURDIR)/.venv-dev/bin:$$PATH" auditwheel repair --wheel-dir dist dist/*.whl
+	PATH="$(CURDIR)/.venv/bin:$$PATH" auditwheel repair --wheel-dir dist dist/*.whl
 	rm dist/*-linux_*.whl
 
 # These need Linux and GCC. Without --capture=sys pytest would swallow a sanitizer's report.
@@ -127,23 +130,19 @@ sanitize-thread: RUN = $(FIXED_ADDRESSES) LD_PRELOAD=$$(gcc -print-file-name=lib
 # The thread sanitizer of older compilers fails under the address randomization of newer kernels.
 FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 
-.sanitize/address .sanitize/thread: $(SOURCES) .venv-dev/installed
+.sanitize/address .sanitize/thread: $(SOURCES) .venv/tools
 	rm -rf build $@
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
-		$(DEV) $(PIP) --no-build-isolation --no-deps --target $@ .
+		$(DEV) -m pip $(PIP_INSTALL) --no-build-isolation --no-deps --target $@ .
 
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
 	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
 
-# growth.py imports the tests' generators, which need the test packages.
-bench: .venv/installed .venv-dev/installed
-	for script in $(filter-out %/growth.py %/mutation.py %/walk_branches.py,$(wildcard benchmarks/[!_]*.py)); do .venv/bin/python $$script || exit 1; done
-	$(DEV) benchmarks/growth.py
-	$(DEV) benchmarks/mutation.py
-	$(DEV) benchmarks/walk_branches.py
+bench: .venv/tools
+	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done
 
 clean:
-	rm -rf .venv .venv-dev .venv-docs .venv-newest .sanitize .simulation .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
+	rm -rf .venv .venv-docs .venv-newest .sanitize .simulation .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	rm -rf src/*.egg-info $(EXTENSIONS)
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
@@ -162,14 +161,6 @@ $$cc -fsyntax-only -include stdio.h -xc /dev/null 2>/dev/null || missing "the C 
 [ -e "$$(config INCLUDEPY)/Python.h" ] || missing "the Python headers are missing"
 endef
 
-# A left-over build/ would put deleted modules, or an older core, into the installation.
-.venv/installed: $(SOURCES)
-	$(REQUIRE_TOOLS)
-	$(PYTHON) -m venv .venv
-	rm -rf build
-	ZABCHECK_CORE=required .venv/bin/python $(PIP) .
-	@touch $@
-
 # The clients that no distribution packages, pinned in tests/real/clients/. Spark comes from pyspark.
 $(CLIENTS)/node_modules: tests/real/clients/package-lock.json
 	mkdir -p $(CLIENTS)
@@ -177,8 +168,11 @@ $(CLIENTS)/node_modules: tests/real/clients/package-lock.json
 	npm ci --no-audit --no-fund --prefix $(CLIENTS)
 	@touch "$@"
 
-# Spark's jars include ZooKeeper 3.9.5. The pin is compared by content, so that a fresh clone does not download again.
-zookeeper-jars: .venv-dev/tests  ## ZooKeeper 3.9.5, for the tests of the loader
+zookeeper-jars: .venv/tests  ## Apache's releases from Maven Central: RELEASES="3.7.2 3.9.2", or those that CI uses
+	@$(DEV) -m tests.real.jars $(RELEASES) $(ARGS)
+
+# The pin is compared by content, so that a fresh clone does not download 450 MB again.
+spark: .venv/tests
 	@cmp -s tests/real/clients/spark.txt $(CLIENTS)/jars/spark.txt || $(MAKE) -B $(CLIENTS)/jars
 
 $(CLIENTS)/jars:
@@ -190,33 +184,40 @@ $(CLIENTS)/jars:
 
 $(CLIENTS)/projects: requirements/projects.txt
 	rm -rf "$@"
-	$(DEV) $(PIP) --no-deps --target "$@" -r $<
+	$(DEV) -m pip $(PIP_INSTALL) --no-deps --target "$@" -r $<
 	@touch "$@"
 
-# Pinned packages. Those for `make test` are installed first, so that it starts sooner.
-# pip uses one core. Another compiles the bytecode meanwhile, which each of pytest's workers would otherwise do.
-.venv-dev/tests: requirements/test.txt $(CORE_SOURCES)
+.venv/packages: requirements/test.txt requirements/uv.txt
 	$(REQUIRE_TOOLS)
-	rm -f $(EXTENSIONS)
-	$(PYTHON) -m venv .venv-dev
-	$(COMPILE) model checker traces implementation reports src & $(DEV) $(LOCKED) $< && wait
-	$(COMPILE) -x '/(pip|setuptools|tests)/' .venv-dev/lib & \
-		ZABCHECK_CORE=required $(DEV) $(PIP) --no-build-isolation --no-deps -e . && wait
+	@[ -d src/zabcheck/checker ] || { printf '%s\n' >&2 "error: make needs the symbolic links in src/zabcheck, which this copy lacks" \
+		"hint: clone with 'git clone -c core.symlinks=true', or install with pip as in docs/install.md"; exit 1; }
+	@echo "Installing the locked packages into .venv" >&2
+	@$(PYTHON) -m venv .venv
+	@$(DEV) -m pip $(PIP_INSTALL) --only-binary uv $(LOCKED) requirements/uv.txt 2>/dev/null || true
+	@$(INSTALL)
 	@touch $@
 
-.venv-dev/installed: requirements/dev.txt .venv-dev/tests
-	$(DEV) $(LOCKED) $<
+# Debug information would take a sixth of the compiler's time. ZABCHECK_CFLAGS=-g restores it.
+.venv/tests: .venv/packages $(CORE_SOURCES)
+	@echo "Compiling zabcheck" >&2
+	@rm -f $(EXTENSIONS)
+	@ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g0 $$ZABCHECK_CFLAGS" $(DEV) -m pip $(PIP_INSTALL) --no-build-isolation --no-deps -e .
 	@touch $@
 
-.venv-docs/installed: requirements/docs.txt
-	$(PYTHON) -m venv .venv-docs
-	.venv-docs/bin/python $(LOCKED) $<
+.venv/tools: requirements/dev.txt .venv/tests
+	@$(INSTALL)
+	@touch $@
+
+.venv-docs/installed: requirements/docs.txt .venv/packages
+	$(PYTHON) -m venv --without-pip .venv-docs
+	@$(INSTALL)
 	@touch $@
 
 # The lock files must not contain an index URL or a local path.
-LOCK := .venv-dev/bin/uv pip compile -q --no-config --upgrade --universal --generate-hashes --no-header --no-annotate
+LOCK := .venv/bin/uv pip compile -q --no-config --upgrade --universal --generate-hashes --no-header --no-annotate
 
-lock: .venv-dev/installed  ## upgrade the pinned versions
+lock: .venv/tools  ## upgrade the pinned versions
 	$(LOCK) pyproject.toml --extra dev -o requirements/dev.txt
 	$(LOCK) pyproject.toml --extra test -c requirements/dev.txt -o requirements/test.txt
+	echo uv | $(LOCK) - -c requirements/dev.txt -o requirements/uv.txt
 	$(LOCK) --group docs -o requirements/docs.txt

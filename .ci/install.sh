@@ -23,6 +23,7 @@ install_optional_tools() {
     local groups=() group
     { command -v javac && ls $real /usr/share/java/curator-recipes.jar /usr/include/zookeeper/zookeeper.h; } &>/dev/null ||
         groups+=("default-jdk-headless zookeeper libcurator-recipes-java libzookeeper-mt-dev")
+    command -v mvn >/dev/null || groups+=(maven)
     command -v chromium >/dev/null || groups+=(chromium)
     [ -x /usr/sbin/sshd ] || groups+=(openssh-server)
     { command -v ip && command -v nft; } >/dev/null || groups+=("iproute2 nftables")
@@ -33,7 +34,7 @@ install_optional_tools() {
         DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends $group || true
     done
 }
-# apt and pip each use one core, so they run concurrently.
+# apt uses one core, so it runs beside the installation of the packages.
 install_optional_tools >"$work/apt.log" 2>&1 &
 apt=$!
 
@@ -46,22 +47,19 @@ download_packages() {
 }
 download_packages &
 downloads=$!
-make .venv-dev/tests
+make .venv/tests
 wait $downloads
-# Only later steps need this download, and they wait for it.
-make -s zookeeper-jars >"$work/jars.log" 2>&1 &
-jars=$!
-wait_for_jars() { wait $jars || { cat "$work/jars.log"; fail "the download of ZooKeeper 3.9.5 failed"; }; }
 # From here on pip installs these, whatever it is asked for, and no others.
 export PIP_NO_INDEX=1 PIP_FIND_LINKS="$work/packages"
 
 step "Optional tools"
 wait $apt
 cat "$work/apt.log"
-if [ -e $real ] && command -v java >/dev/null; then
+if [ -e $real ] && command -v mvn >/dev/null; then
+    make zookeeper-jars
     export ZABCHECK_ZOOKEEPER=required
 else
-    echo "ci: ZooKeeper is not there and could not be installed: the tests against real servers are skipped"
+    echo "ci: ZooKeeper or Maven is not there and could not be installed: tests against real servers are skipped"
 fi
 if command -v chromium >/dev/null; then
     export ZABCHECK_BROWSER=required

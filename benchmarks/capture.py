@@ -29,7 +29,8 @@ from kazoo.client import KazooClient
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from tests.real.ensemble import Ensemble, is_installed
+from tests.real.ensemble import Ensemble
+from tests.real.jars import is_installed
 
 CAPTURE = "peer-traffic.pcap"
 DATA_SIZE = 10  # bytes

@@ -1,7 +1,7 @@
 """Checks that validation scales linearly: ten times the input may take at most twelve times the CPU time and memory.
 
-    .venv-dev/bin/python benchmarks/growth.py                     # every kind of input
-    .venv-dev/bin/python benchmarks/growth.py elections --scale 10
+    .venv/bin/python benchmarks/growth.py                     # every kind of input
+    .venv/bin/python benchmarks/growth.py elections --scale 10
 
 Each run is `zabcheck validate --html --json` in a new process. A tiny input is validated first, so that imports count
 toward neither measurement. Memory is the growth of the peak resident set over that of the tiny input.

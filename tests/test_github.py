@@ -82,7 +82,7 @@ def make_walks(result: Path, *variables: str) -> subprocess.CompletedProcess[str
     command = [
         "make",
         "-o",
-        ".venv-dev/tests",
+        ".venv/tests",
         "test-walks",
         f"DEV={sys.executable}",
         f"WALK_RESULT={result}",

@@ -28,6 +28,6 @@ jobs:
       - run: make check
       - name: The tutorial
         if: ${{ !cancelled() }}
-        run: make .venv-dev/tests && .venv-dev/bin/python -m pytest tests/test_macos.py
+        run: make .venv/tests && .venv/bin/python -m pytest tests/test_macos.py
       - if: ${{ !cancelled() }}
         run: make test

@@ -86,8 +86,9 @@ def test_compares_replicas_with_the_python_readers(launch):
 )
 def test_make_names_the_missing_packages(tmp_path, compiler, customization, error):
     (tmp_path / "sitecustomize.py").write_text(customization, encoding="utf-8")
+    (tmp_path / "requirements").symlink_to(ROOT / "requirements")
     process = subprocess.run(
-        ["make", "-f", ROOT / "Makefile", "check", "SOURCES=", f"PYTHON={sys.executable}"],
+        ["make", "-f", ROOT / "Makefile", "check", "CORE_SOURCES=", f"PYTHON={sys.executable}"],
         cwd=tmp_path,
         env={**os.environ, "CC": compiler, "PYTHONPATH": str(tmp_path)},
         capture_output=True,

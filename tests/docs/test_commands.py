@@ -29,7 +29,7 @@ NOT_RUN = {  # with the reason
     "zabcheck check": "tests/cli/checking/test_suite.py runs the standard suite once for all pages",
     "pip install *": "needs a package index",
     "sudo apt-get install *": "needs a package index",
-    ".venv-dev/bin/pip install *": "needs a package index",
+    ".venv/bin/pip install *": "needs a package index",
     "make *": "installs packages; .ci/run or the nightly workflow runs it",
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",

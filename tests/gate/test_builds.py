@@ -7,7 +7,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.gate.test_schema import VALIDATOR
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.main import main
 from zabcheck.conformance.builds.fuzzy_snapshots import SNAPSHOT_SCHEDULES

@@ -23,7 +23,7 @@ from tests.model.recipes.histories import (
     read_transactions,
     translate_answer,
 )
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 from tests.real.mixed import DEAD, MixedEnsemble
 from tests.waiting import wait_until
 from zabcheck.implementation.clients.database import Database

@@ -20,7 +20,7 @@ from kazoo.security import (
     make_digest_acl_credential,
 )
 
-from tests.real.ensemble import is_installed
+from tests.real.jars import is_installed
 from tests.real.mixed import MixedEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.model.recipes.replica import answer_read

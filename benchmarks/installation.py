@@ -1,0 +1,47 @@
+"""Time the installation of `make check`, in alternating runs on fresh clones with empty package caches.
+
+    python benchmarks/installation.py [--baseline COMMIT] [--runs 3]
+
+Each run ends with a tiny search, so that bytecode counts wherever it is compiled.
+"""
+
+from __future__ import annotations
+
+import argparse
+import os
+import subprocess
+import tempfile
+import time
+from pathlib import Path
+from statistics import median
+
+ROOT = Path(__file__).parents[1]
+SCOPE = "--servers 2 --timeouts 1 --transactions 1 --epochs 1 --restarts 0 --engine native"
+
+
+def measure(commit: str) -> float:
+    """Return the wall-clock seconds of the first `make check` in a clone."""
+    with tempfile.TemporaryDirectory() as folder:
+        clone = Path(folder, "clone")
+        subprocess.run(["git", "clone", "-q", "--no-checkout", ROOT, clone], check=True)
+        subprocess.run(["git", "checkout", "-q", "--detach", commit], cwd=clone, check=True)
+        caches = {name: f"{folder}/{name}" for name in ("XDG_CACHE_HOME", "PIP_CACHE_DIR", "UV_CACHE_DIR")}
+        started = time.monotonic()
+        command = ["make", "check", f"SCOPE={SCOPE}"]
+        subprocess.run(command, cwd=clone, env=os.environ | caches, check=True, stdout=subprocess.DEVNULL)
+        seconds = time.monotonic() - started
+    print(f"{commit}: {seconds:.1f} s", flush=True)
+    return seconds
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--baseline", default="61f551c8", metavar="COMMIT", help="default: release 0.5.0")
+    parser.add_argument("--runs", type=int, default=3)
+    options = parser.parse_args()
+    ratios = [measure("HEAD") / measure(options.baseline) for _ in range(options.runs)]
+    print(f"HEAD takes {median(ratios):.0%} of the baseline's time ({min(ratios):.0%} to {max(ratios):.0%})")
+
+
+if __name__ == "__main__":
+    main()
