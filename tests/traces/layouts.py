@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
 HEAD = re.compile(
-    r"([\d-]+)[ T](\S+),(\d{3}) (?:\[myid:\d*\] )?- (\w+) +\[(.*?):([\w$]+)@\d+\] - (.*)", re.DOTALL
+    r"([\d-]+)[ T](\S+),(\d{3}) (?:\[myid:\d*\] )?- (\w+) +\[(.*?):(?:\w\.)*([\w$]+)@\d+\] - (.*)", re.DOTALL
 )
 PACKAGE = "org.apache.zookeeper.server.quorum."
 MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]

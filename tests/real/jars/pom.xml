@@ -36,6 +36,7 @@
       <id>reload4j</id>
       <dependencies>
         <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-reload4j</artifactId></dependency>
+        <dependency><groupId>ch.qos.reload4j</groupId><artifactId>reload4j</artifactId></dependency>
       </dependencies>
     </profile>
     <profile>
