@@ -20,11 +20,11 @@ from zabcheck.formats.streams.source import walk_sources
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.ensemble import ask
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
+from zabcheck.traces.disks import replicas
+from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.four_letter_words import parse_server_report
 from zabcheck.traces.results.server_reports import ServerReports
-from zabcheck.traces.rules.disks import replicas
-from zabcheck.traces.rules.disks.tree_diff import diff_trees
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

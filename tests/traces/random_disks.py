@@ -24,6 +24,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces import rule_engine, threads
 from zabcheck.traces.diagnosis.timeline import Timeline
+from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.readers.disks import native_tree
@@ -34,7 +35,6 @@ from zabcheck.traces.readers.disks.record_runs import RunGroup, merge_disks
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.rules.disks import disk_consistency
-from zabcheck.traces.rules.disks.tree_diff import diff_trees
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 

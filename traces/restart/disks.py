@@ -14,6 +14,9 @@ from zabcheck.formats.disk.transaction_log import read_without_torn_record
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch
 from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.disks.directory_loads import open_directory
+from zabcheck.traces.disks.next_start import predict_next_start
+from zabcheck.traces.disks.replay_plan import find_links
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.ingest.inventory import build_inventory
@@ -25,20 +28,17 @@ from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import Recovery, StartFailure
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 from zabcheck.traces.rules.base import ValidationContext
-from zabcheck.traces.rules.disks.directory_loads import open_directory
-from zabcheck.traces.rules.disks.next_start import predict_next_start
-from zabcheck.traces.rules.disks.replay_plan import find_links
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.disks.replay_plan import Link
     from zabcheck.traces.history.disk import DiskState
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.log_index import LogRun
-    from zabcheck.traces.rules.disks.replay_plan import Link
 
 
 FINGERPRINT_SIZE = 8

@@ -6,11 +6,11 @@ from functools import cache
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
-from zabcheck.traces.rules.disks.replicas import compare_replicas
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import native
 from zabcheck.formats.transactions import CheckVersionTxn, decode_txn
+from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
 from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, unpack_node
 from zabcheck.traces.readers.supervision import report_progress
-from zabcheck.traces.rules.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -13,7 +13,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxi
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
-from zabcheck.traces.rules.disks.replay_plan import History, select_epoch_links
+from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

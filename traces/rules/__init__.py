@@ -8,6 +8,6 @@ NEWLEADER. The leader's history at that moment is the epoch's *initial history*.
 This package holds the shared parts and the rules over several sources. `logs`, `packets`, `disks` and `client`
 hold the rules for one source each. Rules produce typed details (`zabcheck.traces.results.details`), not text.
 
-May import `event`, `history`, `membership`, `readers` and `results` of `zabcheck.traces`, `zabcheck.formats` and the
-model.
+May import `disks`, `event`, `history`, `membership`, `readers` and `results` of `zabcheck.traces`, `zabcheck.formats`
+and the model.
 """

@@ -12,6 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
+from zabcheck.traces.disks.log_tails import exceeds_flight_limits, find_used_session
 from zabcheck.traces.event import (
     Committed,
     ElectionBegan,
@@ -21,7 +22,6 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.results.details.doubts import CommitUnproven, LongLogTail
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.disks.log_tails import exceeds_flight_limits, find_used_session
 from zabcheck.traces.rules.observations import Proof
 
 if TYPE_CHECKING:

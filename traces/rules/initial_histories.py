@@ -13,9 +13,9 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_epoch, make_zxid
+from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.event import Activated, Hex
 from zabcheck.traces.results.details.doubts import EpochWithoutRecord, UncoveredLogStart
-from zabcheck.traces.rules.disks.replay_plan import select_epoch_links
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator

@@ -12,7 +12,7 @@ from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.rules.ack_tracker import STALE_ACK_BUG
 from zabcheck.traces.rules.durability import COMMIT_DURABILITY
 from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -32,7 +32,7 @@ from zabcheck.traces.history.server import State
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

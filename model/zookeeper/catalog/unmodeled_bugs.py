@@ -13,7 +13,7 @@ NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
 NO_LOCKS = "the model has no locks"
 WARNED = "`zabcheck validate` warns of this bug before the restart."
 
-# `traces.rules.disks.loader` predicts these four from a data directory, and takes their releases from here.
+# `traces.disks.loader` predicts these four from a data directory, and takes their releases from here.
 UNLINKS_ZNODE = UnmodeledBug(
     name="replay-unlinks-znode",
     title="replay leaves a znode out of its parent",

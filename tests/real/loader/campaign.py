@@ -18,8 +18,8 @@ from tests.real.loader.servers import MIXES, BusyServers, Setup, get_zxid
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.formats.streams.source import source_from_file
+from zabcheck.traces.disks.loader import predict_load
 from zabcheck.traces.results.status import Status
-from zabcheck.traces.rules.disks.loader import predict_load
 
 MAX_BURSTS = 60
 # A server that has failed to start gets the command of a plan; any other gets a sentence.

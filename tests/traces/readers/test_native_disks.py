@@ -41,6 +41,8 @@ from zabcheck.formats.disk.snapshot import SnapshotReader
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.diagnosis.happens_before import HappensBefore
+from zabcheck.traces.disks import replicas
+from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Hex, LogFileOpened, Record
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
@@ -48,8 +50,6 @@ from zabcheck.traces.readers.disks.native_tree import NativeNodes
 from zabcheck.traces.readers.disks.record_runs import RecordRun, merge_disks
 from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.rule_engine import Validator
-from zabcheck.traces.rules.disks import replicas
-from zabcheck.traces.rules.disks.tree_diff import diff_trees
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 

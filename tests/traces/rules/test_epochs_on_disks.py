@@ -10,8 +10,8 @@ import pytest
 from tests.traces.outages import ZOO_CFG, ServerLog, save
 from tests.traces.replica_files import SESSIONS, Leader, write_file
 from zabcheck import validate
+from zabcheck.traces.disks import log_tails
 from zabcheck.traces.results.status import Status
-from zabcheck.traces.rules.disks import log_tails
 
 RECORDINGS = Path(__file__).parents[2] / "data/busy"
 FAULTS = (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)

@@ -3,7 +3,7 @@
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 
 @given(st.lists(st.tuples(st.integers(0, 12), st.integers(0, 12))))

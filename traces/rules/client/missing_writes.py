@@ -17,7 +17,7 @@ from zabcheck.traces.results.details.clients import WriteNotObserved
 from zabcheck.traces.results.details.doubts import UnrecordedDelete
 from zabcheck.traces.rules.base import Rule, Violation
 from zabcheck.traces.rules.client.session_consistency import READS_EXPLAINED
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext

@@ -23,6 +23,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.transactions import may_differ_only_by_digest
 from zabcheck.formats.zxids import find_snapshot_start, get_counter, get_epoch, make_zxid
 from zabcheck.model.zookeeper.catalog.switches import Sync
+from zabcheck.traces.disks.log_tails import LogTail
+from zabcheck.traces.disks.replay_plan import Span, find_links
 from zabcheck.traces.event import (
     Damaged,
     Epochs,
@@ -56,16 +58,14 @@ from zabcheck.traces.results.details.doubts import (
 )
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.connections import PROPOSAL_TYPES
-from zabcheck.traces.rules.disks.log_tails import LogTail
-from zabcheck.traces.rules.disks.replay_plan import Span, find_links
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.traces.disks.replay_plan import Link
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.disks.replay_plan import Link
 
 SAME_ZXID = "SameZxid"
 LOG_CONTIGUITY = "LogContiguity"

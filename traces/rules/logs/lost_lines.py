@@ -42,7 +42,7 @@ from zabcheck.traces.results.details.doubts import LinesMayBeLost
 from zabcheck.traces.results.details.logs import VoteValue
 from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt

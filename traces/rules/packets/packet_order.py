@@ -37,7 +37,7 @@ from zabcheck.traces.rules.connections import (
     LearnerConnection,
 )
 from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings
-from zabcheck.traces.rules.zxid_ranges import EpochStartTracker, ZxidRanges
+from zabcheck.traces.zxid_ranges import EpochStartTracker, ZxidRanges
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

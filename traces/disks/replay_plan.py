@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
-from zabcheck.traces.rules.zxid_ranges import ZxidSet
+from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -21,19 +21,19 @@ from zabcheck.model.zookeeper.catalog.versions import (
     is_in_ranges,
     resolve_release,
 )
+from zabcheck.traces.disks.loader import get_loader
+from zabcheck.traces.disks.recovery import fail_at_log, is_logged_since, predict_recovery
 from zabcheck.traces.event import ElectionBegan, Loaded, Missing, Refused, SnapshotTaken, Started
 from zabcheck.traces.history.load_failures import PATTERN_BY_START_FAILURE, find_load_failure
 from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
-from zabcheck.traces.rules.disks.loader import get_loader
-from zabcheck.traces.rules.disks.recovery import fail_at_log, is_logged_since, predict_recovery
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from zabcheck.traces.disks.directory_loads import DirectoryLoads
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
-    from zabcheck.traces.rules.disks.directory_loads import DirectoryLoads
 
 WRITES_DIGESTS = "since 3.6.0"  # ZOOKEEPER-3150
 # Stands in for an unknown release, so that an empty last log does not pass.

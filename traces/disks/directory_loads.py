@@ -12,25 +12,25 @@ from zabcheck.formats.disk import native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES
+from zabcheck.traces.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
+from zabcheck.traces.disks.replay_plan import find_segments
+from zabcheck.traces.disks.replica_rebuild import load_snapshot, rebuild_tree
+from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.readers.disks.data_dir import scan_snapshot, sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import LoadFaults
-from zabcheck.traces.rules.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
-from zabcheck.traces.rules.disks.replay_plan import find_segments
-from zabcheck.traces.rules.disks.replica_rebuild import load_snapshot, rebuild_tree
-from zabcheck.traces.rules.disks.tree_diff import diff_trees
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.disks.loader import Loader
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.data_dir import SnapshotScan
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
-    from zabcheck.traces.rules.disks.loader import Loader
 
 # The damage of a restart shows in the snapshot after it. Each comparison may read two snapshots in Python.
 MAX_EARLIER_SNAPSHOTS = 10

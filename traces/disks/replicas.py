@@ -22,14 +22,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.disk import epoch_files, native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.event import Hex
-from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
-from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
-from zabcheck.traces.readers.disks.native_tree import NativeTree
-from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, decode_known_txn
-from zabcheck.traces.readers.supervision import report_progress
-from zabcheck.traces.results.replicas import Replica, ReplicaComparison, SkippedReplica, SkipReason
-from zabcheck.traces.rules.disks.replay_plan import (
+from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
     find_segments,
@@ -37,24 +30,31 @@ from zabcheck.traces.rules.disks.replay_plan import (
     plan_replay,
     select_epoch_links,
 )
-from zabcheck.traces.rules.disks.replica_rebuild import (
+from zabcheck.traces.disks.replica_rebuild import (
     LoadedSnapshot,
     load_snapshot,
     rebuild_tree,
     starts_at_empty_tree,
 )
-from zabcheck.traces.rules.disks.tree_diff import diff_trees
+from zabcheck.traces.disks.tree_diff import diff_trees
+from zabcheck.traces.event import Hex
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
+from zabcheck.traces.readers.disks.native_tree import NativeTree
+from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, decode_known_txn
+from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.results.replicas import Replica, ReplicaComparison, SkippedReplica, SkipReason
 from zabcheck.traces.threads import choose_thread_count, map_in_threads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.disks.replay_plan import Link, ReplayPlan
+    from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.log_index import LogRun
     from zabcheck.traces.results.replicas import DigestMismatch
-    from zabcheck.traces.rules.disks.replay_plan import Link, ReplayPlan
-    from zabcheck.traces.rules.disks.replica_rebuild import RebuiltTree
 
 
 def check_replicas(recording: OpenRecording) -> ReplicaComparison | None:
