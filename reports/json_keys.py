@@ -188,7 +188,15 @@ LOST_TRANSACTIONS: Keys = (
     *(JsonKey("uncopied", is_text=True), "searched", "unsearched", "damaged"),
 )
 SERVER_REPORT: Keys = ("server", "mode", _ZXID, "node_count", "when", "error", "is_superseded")
-LOAD_FAULTS: Keys = ("unlisted", "unreadable", "wrong_acl", "low_cversion", "failed_at", "known_bugs")
+LOAD_FAULTS: Keys = (
+    "unlisted",
+    "unreadable",
+    "wrong_acl",
+    "low_cversion",
+    "unapplied",
+    "failed_at",
+    "known_bugs",
+)
 RECOVERY: Keys = (
     *("server", "starts", _ZXID, "snapshot", "failure", "file", "reason"),
     *(JsonKey(key, is_text=True) for key in ("last_readable", "resumes_at", "had")),
@@ -204,7 +212,7 @@ RECOVERY: Keys = (
 REPLICA: Keys = ("server", _LAST_ZXID, "znode_count", "verified_digests", "has_discarded_tail")
 REPLICA_COMPARISON: Keys = (
     *(JsonKey("diverged", attribute="is_diverged"), _ZXID, JsonKey("compared", REPLICA, "replicas")),
-    *(JsonKey("skipped", ("server", "reason")), "odd_servers", "difference_count"),
+    *(JsonKey("skipped", ("server", "reason")), "odd_servers", "incomplete_servers", "difference_count"),
     JsonKey("differences", ("path", "missing_on", "groups", "fields")),
     *(JsonKey("digest_mismatches", ("server", _ZXID, "source", "expected", "actual")), "unfinished"),
 )

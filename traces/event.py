@@ -71,6 +71,10 @@ class Base(
     """The source location: a file and a line, frame or byte offset."""
 
 
+TreeFaultName = Literal["differs", "digest mismatch", "damaged", "cannot start", "faulty start"]
+TreeFault = tuple[int, TreeFaultName]
+
+
 class Recording(Base, tag="recording"):
     """The header: the schema, and the release and membership, or the model with its version, bounds and variants."""
 
@@ -102,6 +106,8 @@ class Recording(Base, tag="recording"):
     """The safety property that the exported steps violate, if they are a counterexample."""
     log_ends: dict[int, float] = {}
     """The time of the last line in each server's log. That line may have no event, but shows that the server ran."""
+    tree_faults: tuple[TreeFault, ...] = ()
+    """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
 
 
 class Unrecognised(Base, tag="unrecognised"):
@@ -511,7 +517,7 @@ class Record(Base, tag="record"):
 
     zxid: Hex
     body: Hex
-    """The record's Adler-32 checksum and length as one number. Equal for all copies of the record."""
+    """The record's Adler-32 checksum and length as one number."""
     type: int | None = None
     session: Hex | None = None
     cxid: int | None = None
@@ -524,6 +530,8 @@ class Record(Base, tag="record"):
     """The znodes created, including those in a multi. Set only for a client history or a `Lock` queue."""
     gone: tuple[str, ...] = ()
     """The znodes deleted. Set under the same conditions as `made`."""
+    bare_body: Hex | None = None
+    """If the record ends with a digest, the `body` of a copy without it."""
 
 
 class Torn(Base, tag="torn"):
@@ -567,6 +575,7 @@ class Sent(Base, tag="sent"):
     """For ACKEPOCH: the sender's current epoch, or -1."""
     body: Hex | None = None
     """The checksum of a proposal; see `Record`."""
+    bare_body: Hex | None = None
 
 
 class Ballot(Base, tag="ballot"):

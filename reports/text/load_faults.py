@@ -1,11 +1,11 @@
-"""Text for the znodes that ZooKeeper's replay on a fuzzy snapshot gets wrong."""
+"""Text for the znodes that ZooKeeper's replay on a snapshot gets wrong."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import join_with_and
-from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.text.sanitize import sanitize_name
 from zabcheck.traces.results.recovery import format_releases
 
 if TYPE_CHECKING:
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.recovery import LoadFaults, Recovery
 
 MAX_PATHS = 3
+UNKNOWN_TYPE = "its release does not know an operation that a later release has logged"
 
 
 def format_paths(paths: Sequence[str], count: int = 0) -> str:
@@ -21,7 +22,7 @@ def format_paths(paths: Sequence[str], count: int = 0) -> str:
     count = max(count, len(paths))
     more = [f"{count - MAX_PATHS:,} more"] * (count > MAX_PATHS)
     # Reports set text between backticks as code.
-    return join_with_and([*(sanitize_line(path).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more])
+    return join_with_and([*(sanitize_name(path).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more])
 
 
 def describe_faults(faults: LoadFaults) -> str:
@@ -32,6 +33,7 @@ def describe_faults(faults: LoadFaults) -> str:
         "leave {} unreadable": faults.unreadable,
         "give {} a wrong ACL": faults.wrong_acl,
         "lower the cversion of {}": () if faults.unlisted else faults.low_cversion,
+        "omit the changes to {}": faults.unapplied,
     }
     return ", and ".join(text.format(format_paths(paths)) for text, paths in templates.items() if paths)
 
@@ -45,7 +47,8 @@ def describe_next_start(server: str, recovery: Recovery) -> str:
     """Return what the next start of ``server`` would get wrong, and why."""
     bugs = ", ".join(recovery.faults.known_bugs)
     harm = f"{describe_faults(recovery.faults)}{describe_releases(recovery.faulty_releases)}"
-    return f"at its next start, {server} would {harm}, because it replays its log on {recovery.snapshot} ({bugs})"
+    cause = f"it replays its log on {recovery.snapshot} ({bugs})" if bugs else UNKNOWN_TYPE
+    return f"at its next start, {server} would {harm}, because {cause}"
 
 
 def describe_logged_failure(reason: str) -> str:
@@ -70,6 +73,8 @@ def describe_damage(server: str, damage: LoadFaults) -> str:
         "cannot read {}": damage.unreadable,
         "has a wrong ACL for {}": damage.wrong_acl,
         "has too low a cversion for {}": () if damage.unlisted else damage.low_cversion,
+        "lacks the changes to {}": damage.unapplied,
     }
     harm = ", and ".join(text.format(format_paths(paths)) for text, paths in templates.items() if paths)
-    return f"{server} {harm}, since a replay of the log on a fuzzy snapshot ({', '.join(damage.known_bugs)})"
+    bugs = ", ".join(damage.known_bugs)
+    return f"{server} {harm}, since {f'a replay of the log on a fuzzy snapshot ({bugs})' if bugs else UNKNOWN_TYPE}"

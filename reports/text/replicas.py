@@ -25,6 +25,7 @@ _SKIP_REASONS = {
     SkipReason.NO_SNAPSHOT: "no valid snapshot",
     SkipReason.INCOMPLETE_LOG: "transactions after the snapshot are missing or unreadable",
     SkipReason.NO_COMMON_ZXID: "no common zxid can be rebuilt",
+    SkipReason.DAMAGED: "the running tree is damaged",
 }
 
 

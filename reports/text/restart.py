@@ -64,6 +64,13 @@ _DOUBTS = {
     DoubtKind.UNKNOWN_VOTERS: ("no zoo.cfg shows that the only voters are {servers}", "supply the zoo.cfg"),
     DoubtKind.CANNOT_START: ("{servers} cannot start", _RESTORE),
     DoubtKind.FAULTY_START: ("a start of {servers} would {faults}", _RESTORE),
+    DoubtKind.UNKNOWN_OPERATION: (
+        "the release of {servers} does not know a logged operation",
+        (
+            "run `zabcheck check restart` with the --release that wrote the logs, and use that release "
+            "until every server has a later snapshot"
+        ),
+    ),
     DoubtKind.DAMAGED_TREE: ("an earlier replay has damaged the tree of {servers}", _RESTORE),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",

@@ -9,14 +9,13 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import CheckVersionTxn, decode_txn, fingerprint_txn
+from zabcheck.formats.transactions import decode_txn, fingerprint_txn, list_changed_paths
 from zabcheck.traces.event import Record
 from zabcheck.traces.results.location import parse_event_location
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.event import Operation
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.incident import DataLoss
@@ -65,14 +64,9 @@ def _decode_records(
                 for offset, _, payload in TxnLogReader(source):
                     if offset in wanted:
                         transaction = decode_txn(payload, source.name)
-                        paths = map(recording.redact_znode_path, _list_paths(transaction))
+                        paths = map(
+                            recording.redact_znode_path, list_changed_paths(transaction.effective_operations)
+                        )
                         yield (transaction.zxid, fingerprint_txn(payload)), tuple(paths)
                     if offset >= last:
                         break
-
-
-def _list_paths(transaction: DecodedTxn) -> Iterator[str]:
-    for part in transaction.effective_operations:
-        if not isinstance(part, CheckVersionTxn) and (path := getattr(part, "path", None)):
-            yield path
-    yield from transaction.deleted_paths  # a closed session names its ephemerals

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import partial, reduce
+from functools import cache, partial, reduce
 from itertools import chain, pairwise
 from operator import or_
 from typing import TYPE_CHECKING
@@ -13,6 +13,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES
 from zabcheck.traces.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
+from zabcheck.traces.disks.record_types import list_unapplied_paths
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.replica_rebuild import load_snapshot, rebuild_tree
 from zabcheck.traces.disks.tree_diff import diff_trees
@@ -24,7 +25,7 @@ from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import LoadFaults
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.loader import Loader
@@ -55,6 +56,7 @@ class DirectoryLoads:
         )
         self._scans, self._redact = recording.snapshot_scans, recording.redact_znode_path
         self._replays: dict[int, Replay | None] = {}
+        self.find_unapplied = cache(self._find_unapplied)
 
     def _scan(self, source: Source) -> SnapshotScan:
         return self._scans.get(source) or self._scans.setdefault(source, scan_snapshot(source))
@@ -104,6 +106,17 @@ class DirectoryLoads:
             )
         faults = reduce(or_, (replay.predict(loader, end) for end in sorted(ends)))
         return faults.map_paths(self._redact)
+
+    def _find_unapplied(self, zxid: int, release: str, *, may_catch_up: bool) -> LoadFaults:
+        """Return the changes after a snapshot that a release omits: in the log, and perhaps in a leader's DIFF."""
+
+        def list_segments() -> Iterator[LogSegment]:
+            yield from (own := select_segments(self._logs, zxid))
+            for logs in self._peer_logs if may_catch_up else ():
+                yield from select_segments(logs, own[-1].last if own else zxid)
+
+        paths = {*list_unapplied_paths(list_segments(), release)}
+        return LoadFaults(unapplied=tuple(sorted(paths))).map_paths(self._redact)
 
     def find_stored_faults(self, zxids: Sequence[int], is_complete_from: Callable[[int], bool]) -> LoadFaults:
         """Return the damage that an earlier replay has left in the last of these snapshots, for any loader.

@@ -58,6 +58,13 @@ def find_used_session(records: Sequence[Record], *, may_upgrade: bool) -> tuple[
     return max(proofs, key=lambda use: use[0].zxid, default=None)
 
 
+def suggests_commit(records: Sequence[Record], *, upgrades_sessions: bool | None) -> bool:
+    """Return whether the first of the records was probably committed. Unless known, sessions are not local."""
+    return bool(find_used_session(records, may_upgrade=bool(upgrades_sessions))) or exceeds_flight_limits(
+        records
+    )
+
+
 def exceeds_flight_limits(records: Sequence[Record]) -> bool:
     """Return whether the clients' requests are too many, or span too long, to have all been in flight."""
     times = [record.wall or 0 for record in records if _is_request(record)]

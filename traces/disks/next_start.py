@@ -77,9 +77,9 @@ def predict_next_start(
     ``is_changed`` since.
     """
     directory, history = directory.without_stray_snapshots(), histories.get(server)
-    own = _find_release(history)
+    own = find_release(history)
     # A build that fails on an ACL has that defect, whatever its release. Equal releases are taken for equal builds.
-    backported = {_find_release(each) for each in histories.values() if _has_failed_on_acl(each)}
+    backported = {find_release(each) for each in histories.values() if _has_failed_on_acl(each)}
 
     def choose_build(release: str | None) -> _Build:
         return _Build(server, members, release, loads, reads_acls=release in backported or None in backported)
@@ -99,12 +99,12 @@ def predict_next_start(
     return replace(_add_repair(recovery, directory, build), damage=damage)
 
 
-def _find_release(history: ServerHistory | None) -> str | None:
-    """Return the release that a server last ran, if its probe or its log names a known one."""
-    for source in (history.probe, history.find(Started)) if history else ():
+def find_release(history: ServerHistory | None) -> str | None:
+    """Return the release of a server's last probe or its last start, whichever is later, if it is a known one."""
+    start = history.find(Started) if history else None
+    for name in filter(None, (history.probed_release if history else None, start.release if start else None)):
         with suppress(UsageError):
-            if source and source.release:
-                return resolve_release(source.release)[0]
+            return resolve_release(name)[0]
     return None
 
 
@@ -143,6 +143,10 @@ class _Build:
             loader: self.loads.predict(snapshot.event.zxid, loader, may_truncate=True)
             for loader in dict.fromkeys(loaders.values())
         }
+        if self.release:  # an unknown release is taken to know the types in its own log
+            results[loaders[self.release]] |= self.loads.find_unapplied(
+                snapshot.event.zxid, self.release, may_catch_up=True
+            )
         if not (faults := reduce(or_, results.values())):
             return recovery
         affected = () if self.release else tuple(each for each in releases if results[loaders[each]])
@@ -178,6 +182,8 @@ def _find_damage(directory: DataDirectory, history: ServerHistory | None, build:
         damage |= loads.find_snap_losses(history.disk.received_zxid, zxids)
     if history and build.release and _is_serving_from(history, zxids[-1]):
         damage |= replace(loads.predict(zxids[-1], get_loader(build.release)), failed_at=None)
+    if history and history.is_serving and (running := find_release(history)):
+        damage |= loads.find_unapplied(zxids[-1], running, may_catch_up=False)
     return damage
 
 

@@ -10,14 +10,12 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections import Counter
-from contextlib import suppress
 from dataclasses import dataclass
-from itertools import combinations
+from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
-from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
+from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
@@ -117,6 +115,10 @@ class ReplayPlan(NamedTuple):
         """Return whether some transaction is read from one of ``logs``."""
         return any(segment.run.source in logs for segment in self.segments)
 
+    def fills_gap(self, logs: Sequence[Source]) -> bool:
+        """Return whether another server's transaction precedes one from ``logs``."""
+        return (False, True) in pairwise(segment.run.source in logs for segment in self.segments)
+
 
 def plan_replay(
     snapshot_range: tuple[int, int],
@@ -180,37 +182,3 @@ def find_segments(first: int, last: int, runs: Sequence[LogRun]) -> list[LogSegm
             return None
         first = segments[-1].last + 1
     return segments
-
-
-def group_by_history(runs: Mapping[int, Sequence[LogRun]]) -> list[list[int]]:
-    """Return the servers in groups that share a history; a single group unless two logs contradict each other.
-
-    Zxids repeat if a quorum lost its data, or was restored from a backup.
-    """
-    agreements = {
-        pair: _have_same_record(runs[pair[0]], runs[pair[1]]) for pair in combinations(sorted(runs), 2)
-    }
-    if False not in agreements.values():
-        return [sorted(runs)]
-    groups: list[list[int]] = []
-    for server in sorted(runs):
-        for group in groups:
-            if {agreements[other, server] for other in group} - {None} == {True}:
-                group.append(server)
-                break
-        else:
-            groups.append([server])
-    return groups
-
-
-def _have_same_record(one: Sequence[LogRun], other: Sequence[LogRun]) -> bool | None:
-    """Compare the records with the highest zxid that two logs share, or return ``None`` if they share none."""
-    shared = (min(a.last, b.last) for a in one for b in other if a.first <= b.last and b.first <= a.last)
-    if (zxid := max(shared, default=None)) is None:
-        return None
-    with suppress(UnreadableError):
-        short, long = sorted(
-            next(read_segments(find_segments(zxid, zxid, each) or ()))[1] for each in (one, other)
-        )
-        return long.startswith(short)  # older releases omit the digest from a DIFF
-    return None

@@ -95,6 +95,7 @@ class RebuiltTree:
     follows_root_write: bool = False
     # The zxids with counter 1 at which the digest matched.
     verified_epoch_starts: set[int] = field(default_factory=set)
+    snapshot_end: int = 0
 
     @property
     def mismatch(self) -> DigestMismatch | None:
@@ -141,7 +142,7 @@ def rebuild_tree(
     ``start_digest`` is the digest in the transaction ``snapshot.start``, if known. ``report`` is called periodically
     with the number of transactions applied.
     """
-    rebuilt = RebuiltTree(server, snapshot.tree, snapshot.start)
+    rebuilt = RebuiltTree(server, snapshot.tree, snapshot.start, snapshot_end=snapshot.end)
     if snapshot.start == snapshot.end:
         rebuilt.check_digests(snapshot, snapshot.start, start_digest)
     for count, (zxid, payload) in enumerate(read_segments(segments)):

@@ -6,6 +6,9 @@ impossible: a snapshot cannot be undone, and a fuzzy one may reflect transaction
 does not have yet. Applying uncommitted transactions is harmless, since all trees get the same ones.
 Servers that have different records with one zxid have no common zxid, and their trees are compared as they are.
 
+A tree starts from the snapshot that ZooKeeper loads. If that is ahead of all logs, as in a copy of a running server, an
+older one takes its place, and the others' records fill a gap in the log. Such a tree never counts as agreeing.
+
 This check reads the files itself rather than events, which do not carry znodes. It uses the trees of the C
 extension, and starts again with those in Python if it meets input that the extension leaves to them.
 """
@@ -22,11 +25,11 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.disk import epoch_files, native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.equal_records import group_by_history
 from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
     find_segments,
-    group_by_history,
     plan_replay,
     select_epoch_links,
 )
@@ -36,7 +39,7 @@ from zabcheck.traces.disks.replica_rebuild import (
     rebuild_tree,
     starts_at_empty_tree,
 )
-from zabcheck.traces.disks.tree_diff import diff_trees
+from zabcheck.traces.disks.tree_diff import diff_trees, find_incomplete_servers
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
@@ -124,6 +127,10 @@ class _Disk:
     runs: list[LogRun] = field(default_factory=list)
     links: list[Link] = field(default_factory=list)
 
+    def has_left_epoch(self, zxid: int) -> bool:
+        """Return whether the server has joined an epoch after that of ``zxid``."""
+        return max([self.current_epoch, *(get_epoch(run.last) for run in self.runs)]) > get_epoch(zxid)
+
 
 class _Vote(NamedTuple):
     """The end of a server's history, ordered as in an election."""
@@ -158,6 +165,7 @@ class _Comparator:
         self._votes: dict[int, _Vote] = {}
         self._epoch_links: dict[int, Link] = {}
         self._skipped: dict[int, SkipReason] = {}
+        self._substituted: set[int] = set()
         self._mismatches: list[DigestMismatch] = []
         self.trees: dict[int, Mapping[str, bytes]] = {}  # the rebuilt ones, by server
 
@@ -185,7 +193,7 @@ class _Comparator:
             result,
             skipped=tuple(SkippedReplica(*entry) for entry in sorted(self._skipped.items())),
             digest_mismatches=tuple(sorted(self._mismatches, key=lambda mismatch: mismatch.server)),
-        )
+        ).withhold_agreement(self._substituted, SkipReason.INCOMPLETE_LOG)
 
     def _load(self) -> None:
         """Index the logs and load each server's snapshot."""
@@ -227,7 +235,7 @@ class _Comparator:
         disk.runs = index_logs(disk.logs, _make_reporter(on_progress, f"indexing server {server}", "records"))
 
     def _load_newest_snapshot(self, server: int, on_progress: Callable[[str], None]) -> None:
-        """Add to `_pending` the newest valid snapshot that reflects no transaction which is missing from all logs."""
+        """Add to `_pending` the newest valid snapshot that is not ahead of all logs in the server's present epoch."""
         disk = self._disks[server]
         others = list(self._pending.values())  # a copy, because other threads may add to it
         similar = max((snapshot.tree.packed for snapshot in others), key=len, default={})
@@ -237,12 +245,15 @@ class _Comparator:
                 snapshot = load_snapshot(zxid, source, self._tree_class(self._acl_table), similar, report)
             except UnreadableError:
                 continue
-            if snapshot.start == snapshot.end or find_segments(
-                snapshot.end, snapshot.end, self._list_runs(server)
+            if (
+                snapshot.start == snapshot.end
+                or disk.has_left_epoch(snapshot.end)
+                or find_segments(snapshot.end, snapshot.end, self._list_runs(server))
             ):
                 self._pending[server] = snapshot
                 return
             self._skipped[server] = SkipReason.INCOMPLETE_LOG
+            self._substituted.add(server)
             del snapshot  # frees the tree before the next one is loaded
 
     def _list_links(self) -> list[Link]:
@@ -255,21 +266,27 @@ class _Comparator:
 
     def _plan(self, target: _Vote) -> dict[int, ReplayPlan]:
         """Return the plans of the pending servers that can be advanced to ``target``."""
-        plans = {}
+        plans, epoch_ends = {}, History(target.zxid, self._epoch_links).last_by_epoch
         for server, snapshot in self._pending.items():
             # Deletions leave no zxid in a fuzzy snapshot, so a replay must reach the end of the server's log, unless a
             # later epoch omits that end.
             if self._votes[server] <= target:
-                span, links = (snapshot.start, snapshot.end), self._disks[server].links
-                plan = plan_replay(span, target.zxid, links, self._epoch_links, self._list_runs(server))
+                disk, end = self._disks[server], snapshot.end
+                if disk.has_left_epoch(end):
+                    # A snapshot that was being written when its epoch ended keeps proposals that TRUNC then removed.
+                    end = max(snapshot.start, min(end, epoch_ends.get(get_epoch(end), 0)))
+                plan = plan_replay(
+                    (snapshot.start, end), target.zxid, disk.links, self._epoch_links, self._list_runs(server)
+                )
                 # A tree that is built only from the others' logs says nothing about the server.
-                if plan and (snapshot.start or plan.reads_any(self._disks[server].logs)):
+                if plan and (snapshot.start or plan.reads_any(disk.logs)):
                     plans[server] = plan
         return plans
 
     def _rebuild(self, plans: Mapping[int, ReplayPlan]) -> list[RebuiltTree]:
         """Replay the plans, and return the trees of the servers for which no transaction was missing."""
         snapshots = {server: self._pending.pop(server) for server in plans}
+        self._substituted.update(sid for sid, plan in plans.items() if plan.fills_gap(self._disks[sid].logs))
         # Servers with equal snapshots and logs share one replay. Equality must be decided before any tree changes.
         inputs = [_summarize_input(snapshots[server], plan) for server, plan in plans.items()]
         originals = [list(plans)[inputs.index(summary)] for summary in inputs]
@@ -316,10 +333,13 @@ class _Comparator:
         packed = {tree.server: tree.tree.packed for tree in trees}
         self.trees |= packed
         diff = diff_trees(packed, _make_reporter(report_progress, "comparing the trees", "znodes"))
+        incomplete = find_incomplete_servers(packed, diff)
+        # A transaction's digest describes its leader's tree, so it accuses nobody if that may be an incomplete one.
         self._mismatches += [
             tree.mismatch
             for tree in trees
             if tree.mismatch
+            and (tree.snapshot_mismatch or not incomplete)
             and (tree.snapshot_mismatch or tree.server in diff.odd_servers or not tree.follows_root_write)
         ]
         history = History(zxid, self._epoch_links)
@@ -329,6 +349,7 @@ class _Comparator:
             difference_count=diff.difference_count,
             differences=diff.differences,
             odd_servers=diff.odd_servers,
+            incomplete_servers=incomplete,
         )
 
     def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
@@ -339,6 +360,7 @@ class _Comparator:
             rebuilt.tree.znode_count,
             rebuilt.verified_digests,
             has_discarded_tail=last_zxid not in history,
+            has_discarded_write=rebuilt.snapshot_start in history and rebuilt.snapshot_end not in history,
             verified_snapshot=Hex(rebuilt.snapshot_start)
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,

@@ -6,6 +6,7 @@ but only a probe that is known to be later outweighs a log that ends in a failur
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -17,6 +18,7 @@ from zabcheck.traces.event import (
     LearnerLost,
     LogFileOpened,
     SessionEstablished,
+    Started,
 )
 from zabcheck.traces.history.clocks import UTC_OFFSETS, ZONE_STEP_SECONDS
 from zabcheck.traces.history.server import Period, State
@@ -65,7 +67,12 @@ def apply_reports(
             return False
         return _follows_logs(report, histories)
 
-    final = filter(is_final, reports.values())
+    final = list(filter(is_final, reports.values()))
+    histories = {**histories}
+    for sid, report in reports.items():
+        start = histories[sid].find(Started)
+        if report in final or not start or (start.wall or inf) <= convert_to_log_time(report, histories):
+            histories[sid] = replace(histories[sid], probed_release=report.release)
     return {**histories, **{each.server: _apply_report(histories[each.server], each) for each in final}}
 
 

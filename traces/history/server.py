@@ -103,6 +103,7 @@ class ServerHistory(Struct, frozen=True):
     # The remaining fields are set after the last event.
     probe: ServerReport | None = None  # unless it proves nothing, or the logs have later evidence
     clock_offsets: Mapping[int, float] = {}  # by sid: its clock minus this one
+    probed_release: str | None = None  # even of a superseded probe, unless the server has started since
 
     # Periods
 

@@ -71,7 +71,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.event import Base
+    from zabcheck.traces.event import Base, TreeFault
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import ConflictKind
@@ -121,6 +121,8 @@ class OpenRecording:
     snapshot_scans: dict[Source, data_dir.SnapshotScan] = field(
         default_factory=dict, repr=False, compare=False
     )
+    # From the headers of all event files.
+    stored_tree_faults: frozenset[TreeFault] = frozenset()
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -162,7 +164,7 @@ class OpenRecording:
             track="recording", seq=0, release=self.members.release, made_by=EXPORTER_NAME, **membership
         )
 
-    def export_events(self) -> Iterator[Base]:
+    def export_events(self, tree_faults: Iterable[TreeFault] = ()) -> Iterator[Base]:
         """Yield the recording in its stored form: the header, then every event of every view once."""
         if self.model_name is not None:
             yield from self.read_events()  # only the stored header names the model
@@ -172,7 +174,10 @@ class OpenRecording:
             sid: end for sid in sorted({*self.files.logs, *self.stored_log_ends}) if (end := read_end(sid))
         }
         release = None if self.members.is_release_assumed else self.members.release
-        header = structs.replace(self.build_header(), release=release, logs=self.log_counts, log_ends=ends)
+        faults = tuple(sorted(self.stored_tree_faults.union(tree_faults)))
+        header = structs.replace(
+            self.build_header(), release=release, logs=self.log_counts, log_ends=ends, tree_faults=faults
+        )
         yield header
         yield from (event for event in self.read_events() if event.track != header.track)
         yield from chain.from_iterable(self.read_extra_logs())
@@ -357,7 +362,8 @@ def open_recording(
         if (missing := list_missing_before(logs, index))
     ]
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
-    header = next((candidate for s in files.event_files if (candidate := _read_header(s)) is not None), None)
+    headers = list(filter(None, map(_read_header, files.event_files)))
+    header = next(iter(headers), None)
     is_release_given, release = bool(release), _resolve_release(files, header, release, notes)
     try:
         membership = infer_members(files, header, ensemble, release, notes)
@@ -390,6 +396,7 @@ def open_recording(
         is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},
+        stored_tree_faults=frozenset(fault for each in headers for fault in each.tree_faults),
     )
     if redaction is None:
         return recording

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.disks.log_tails import suggests_commit
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
@@ -22,6 +23,7 @@ def may_be_committed(
     quorums: QuorumVerifier,
     *,
     is_unrelated: bool,
+    upgrades_sessions: bool | None = None,
 ) -> bool:
     """Return whether a client may have been told that a range was written.
 
@@ -31,11 +33,15 @@ def may_be_committed(
         found: each server's disk, before any what-if option.
         quorums: those with which the servers have run.
         is_unrelated: whether the other disks lack even the beginning of the holders' history.
+        upgrades_sessions: whether local sessions can be upgraded, if a zoo.cfg shows that.
     """
     sids, voters = frozenset(disk.server for disk in holders), quorums.voters
     # An observer receives only commits, and an established epoch commits all that precedes it.
     is_followed = any(get_epoch(disk.last_zxid) > get_epoch(span.first) for disk in holders)
     if quorums.contains_quorum(sids) or not sids <= voters or is_followed:
+        return True
+    tails = (disk.tail.list_records(span.first - 1, disk.last_zxid) for disk in holders)
+    if any(suggests_commit(tail, upgrades_sessions=upgrades_sessions) for tail in tails):
         return True
     # An intact disk shows that its server did not acknowledge the range, unless it may be a backup of an older epoch,
     # or its last record is torn.

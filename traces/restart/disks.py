@@ -15,6 +15,7 @@ from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.disks.directory_loads import open_directory
+from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import predict_next_start
 from zabcheck.traces.disks.replay_plan import find_links
 from zabcheck.traces.event import Configured, Record
@@ -81,6 +82,7 @@ class Disk:
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     histories: Mapping[int, ServerHistory] = field(default_factory=dict)  # of all servers
+    tail: LogTail = field(default_factory=LogTail)
 
     @property
     def last_zxid(self) -> int:
@@ -198,7 +200,7 @@ def read_disk(
 
     Its log may show its build and, unless the directory ``is_changed`` since, that it cannot load these files.
     """
-    directory, reconfigurations = DataDirectory(), []
+    directory, reconfigurations, tail = DataDirectory(), [], LogTail()
     fingerprints: list[tuple[int, bytearray]] = []
     scan_snapshots(files, recording.snapshot_scans)
     for event in read_data_dir(files, Track("disk", server), has_runs=True, scans=recording.snapshot_scans):
@@ -212,12 +214,15 @@ def read_disk(
             if directory.logs[-1].runs[-1][0] == event.zxid:
                 fingerprints.append((event.zxid, bytearray()))
             fingerprints[-1][1].extend(bodies)
+            tail.add(event)
         elif isinstance(event, Configured) and directory.logs:
             reconfigurations.append(event)
     loads = open_directory(server, files, recording)
     recovery = predict_next_start(
         server, directory, recording.members, histories, loads, is_changed=is_changed
     )
+    # Only the running process lacks these changes. Its log has them.
+    recovery = replace(recovery, damage=replace(recovery.damage, unapplied=()))
     snapshot = newest.event if (newest := directory.newest_valid_snapshot) else None
     named = int(snapshot.zxid) if snapshot else 0
     covered = find_snapshot_start(named, snapshot.digest_zxid if snapshot else None)
@@ -254,6 +259,7 @@ def read_disk(
         is_torn=any(log.is_torn for log in directory.logs[-1:]),
         recovery=recovery,
         histories=histories,
+        tail=tail,
     )
 
 

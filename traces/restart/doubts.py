@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cache
 from itertools import combinations, product
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
 from zabcheck.traces.restart.losses import may_precede
+from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
@@ -24,20 +28,15 @@ if TYPE_CHECKING:
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
     """Yield a doubt for each pair of logs in which a zxid has different records, as after an epoch was used twice."""
     for one, other in combinations(disks, 2):
-        for run, other_run in product(one.fingerprints, other.fingerprints):
-            if (zxid := _find_difference(*sorted((run, other_run), key=lambda each: each[0]))) is not None:
+        for runs in product(one.fingerprints, other.fingerprints):
+            (start, earlier), (first, later) = sorted(runs, key=itemgetter(0))
+            overlap = memoryview(earlier)[(first - start) * FINGERPRINT_SIZE :][: len(later)]
+            last = first + len(overlap) // FINGERPRINT_SIZE - 1
+            if not later.startswith(overlap) and (
+                zxid := find_different_record(first, last, one.runs, other.runs)
+            ):
                 yield Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
                 break
-
-
-def _find_difference(earlier: tuple[int, bytearray], later: tuple[int, bytearray]) -> int | None:
-    """Return the first zxid whose fingerprints differ in two runs of records."""
-    first, bodies = later
-    overlap = memoryview(earlier[1])[(first - earlier[0]) * FINGERPRINT_SIZE :]
-    if bodies.startswith(overlap[: len(bodies)]):
-        return None
-    offset = next(i for i, (a, b) in enumerate(zip(overlap, bodies, strict=False)) if a != b)
-    return first + offset // FINGERPRINT_SIZE
 
 
 class TreeComparer:
@@ -47,6 +46,22 @@ class TreeComparer:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
         self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
+        # The files of each disk that fails no digest but those of an incomplete leader.
+        self._cleared: set[frozenset[str]] = set()
+
+    def mark_incomplete(self, found: Mapping[int, Disk]) -> dict[int, Disk]:
+        """Return the disks with the damage that only their comparison shows, which later comparisons then respect."""
+        disks, trees = dict(found), self.compare(found.values())
+        for sid in trees.incomplete_servers:
+            lost = LoadFaults(tuple(each.path for each in trees.differences if sid in each.missing_on))
+            recovery = replace(disks[sid].recovery, damage=disks[sid].recovery.damage | lost)
+            disks[sid] = replace(disks[sid], recovery=recovery)
+        if trees.incomplete_servers:
+            cleared = {each.server for each in trees.replicas} - {
+                each.server for each in trees.digest_mismatches
+            }
+            self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
+        return disks
 
     @staticmethod
     def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
@@ -67,7 +82,13 @@ class TreeComparer:
         for disk in (*with_snapshot, *from_log[-1:]) if with_snapshot else ():
             # A server may appear twice: with its disk, and with a backup.
             files[~disk.server if disk.server in files else disk.server] = disk.files
-        result = self._results[names] = compare_replicas(files) if files else ReplicaComparison()
+        result = compare_replicas(files) if files else ReplicaComparison()
+        mismatches = (
+            each
+            for each in result.digest_mismatches
+            if frozenset(file.name for file in files[each.server]) not in self._cleared
+        )
+        result = self._results[names] = replace(result, digest_mismatches=tuple(mismatches))
         return result
 
     def check(self, disks: Sequence[Disk]) -> Iterator[Doubt]:

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import native
-from zabcheck.formats.transactions import CheckVersionTxn, decode_txn
+from zabcheck.formats.transactions import decode_txn, list_changed_paths
 from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
@@ -47,7 +47,7 @@ def build_tree(disk: Disk, acl_table: AclTable) -> Mapping[str, bytes]:
     return build(ReplicaTree(acl_table))
 
 
-def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:
+def list_dropped_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:
     """Yield the znodes that the transactions changed. Where no log has them all, the holders' trees show some."""
     unlogged = []
     for each in ranges:
@@ -55,9 +55,7 @@ def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> It
         count = 0
         for count, (_, payload) in enumerate(read_segments(max(logged, key=_count_records)), 1):
             _report(count)
-            txn = decode_txn(payload, "a transaction")
-            changes = (part for part in txn.effective_operations if not isinstance(part, CheckVersionTxn))
-            yield from filter(None, (getattr(part, "path", None) for part in changes))
+            yield from list_changed_paths(decode_txn(payload, "a transaction").effective_operations)
         if count < each.count or not each.is_count_exact:
             unlogged.append(each)
     for disk in disks:

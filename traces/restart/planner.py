@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.replica_tree import AclTable
-from zabcheck.traces.restart.losses import build_tree, list_changed_paths, list_other_znodes
+from zabcheck.traces.restart.losses import build_tree, list_dropped_paths, list_other_znodes
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -109,10 +109,13 @@ class _Planner:
                 unseen = doubts or unseen
         if not choices:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
+        reviving = {each.server for each in self._ensemble.replicas if each.has_discarded_write}
         folders = (self._ensemble.settings.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         return replace(
             plan,
-            choices=tuple(sorted(choices, key=lambda choice: choice.loss.path_count)),
+            choices=tuple(
+                sorted(choices, key=lambda choice: (choice.source in reviving, choice.loss.path_count))
+            ),
             doubts=unseen,
             log_dirs=tuple(dict.fromkeys(self._writer.format_path(each.logs) for each in folders if each)),
         )
@@ -212,7 +215,7 @@ class _Planner:
             rivals = [disk for disk in self._ensemble.supplied if self._conflict(kept, disk)]
         relatives = [disk for disk in self._ensemble.supplied if disk not in rivals]
         found = chain(
-            list_changed_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
+            list_dropped_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
         )
         paths = list(dict.fromkeys(found))
         best = result.orders[0]

@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import UsageError
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.model.zookeeper.catalog.versions import FIXED, version_key
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
 from zabcheck.model.zookeeper.state.storage import Files
+from zabcheck.traces.disks.directory_loads import DirectoryLoads
+from zabcheck.traces.disks.next_start import find_release
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
@@ -67,15 +69,18 @@ class StoppedEnsemble:
         """With ``first``, only the order in which these servers start first is searched. See `TreeComparer`."""
         if recording.read_errors:  # the options may name servers that only the unreadable files show
             what_if, first = WhatIf(), ()
+        self.settings, found = Settings(recording), read_disks(recording)
+        self._trees = TreeComparer(found.values(), trees)
+        self.found = self._trees.mark_incomplete(found)
+        self.replicas = self._trees.compare(found.values()).replicas
+        recording = _adopt_releases(recording, self.found)
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
-        self.settings, self.found = Settings(recording), read_disks(recording)
         self.disks = apply_what_if(self.found, what_if, recording)
         require_members({"first": first}, self.disks)
         # A server outside the configuration in force never starts, but its data counts.
         self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
         backups = (self.disks[sid] for sid in what_if.restore)
         self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
-        self._trees = TreeComparer(self.found.values(), trees)
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
         return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
@@ -123,6 +128,8 @@ class StoppedEnsemble:
         sids = frozenset(disk.server for disk in starting)
         started = [disk for sid, disk in disks.items() if sid not in self.down]
         doubts = list(check_setup(self.recording, self.settings, started))
+        if outdated := [disk.server for disk in started if self._omits_operation(disk)]:
+            return (*doubts, Doubt(DoubtKind.UNKNOWN_OPERATION, tuple(outdated)))
         if missing := [
             d.server for d in started if d.kind is DiskKind.MISSING and d.server in members.voters
         ]:
@@ -143,6 +150,16 @@ class StoppedEnsemble:
         conflict = next(compare_logs(returning), None) or next(self._trees.check(starting), None)
         return (conflict,) if conflict else ()
 
+    def _omits_operation(self, disk: Disk) -> bool:
+        """Return whether a server's release omits part of the log. A copy has the prediction for its source."""
+        if disk.kind is not DiskKind.COPIED or self.recording.members.is_release_given:
+            return bool(disk.recovery.faults.unapplied)
+        release, loads = (
+            find_release(disk.histories.get(disk.server)),
+            DirectoryLoads(disk.files, (), self.recording),
+        )
+        return bool(release and loads.find_unapplied(disk.snapshot_zxid, release, may_catch_up=False))
+
     def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:
         yield from check_addresses(self.recording, self.settings)
         yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
@@ -154,6 +171,22 @@ class StoppedEnsemble:
         ]
         if unused and self.are_in_conflict(self.supplied):
             yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))
+
+
+def _adopt_releases(recording: OpenRecording, disks: Mapping[int, Disk]) -> OpenRecording:
+    """Return the recording with the release that its members last ran. The model has one, so it gets the newest."""
+    members, notes = recording.members, recording.notes
+    found = {find_release(disks[sid].histories.get(sid)) for sid in recording.list_members()}
+    releases = sorted(filter(None, found), key=version_key)
+    if members.is_release_given or members.release == FIXED or not releases:
+        return recording
+    if releases[1:]:
+        notes += (
+            f"the servers load their disks as {join_with_and(releases)}; the search models {releases[-1]}",
+        )
+    return replace(
+        recording, members=replace(members, release=releases[-1], is_release_assumed=False), notes=notes
+    )
 
 
 class _Abstraction:
@@ -191,7 +224,14 @@ class _Abstraction:
             span.length,
             holders=tuple(sorted({disk.server for disk in holders})),
             may_be_committed=any(
-                may_be_committed(span, holders, self._found, quorums, is_unrelated=is_unrelated)
+                may_be_committed(
+                    span,
+                    holders,
+                    self._found,
+                    quorums,
+                    is_unrelated=is_unrelated,
+                    upgrades_sessions=self._members.upgrades_sessions,
+                )
                 for quorums in self.former_quorums
             ),
             is_count_exact=span.is_exact,

@@ -120,6 +120,7 @@ class DoubtKind(StrEnum):
     # With these, harm that the search finds still counts.
     UNFINISHED = "unfinished search"
     FAULTY_START = "faulty start"
+    UNKNOWN_OPERATION = "unknown operation"
     DAMAGED_TREE = "damaged tree"
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"

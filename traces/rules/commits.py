@@ -12,7 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
-from zabcheck.traces.disks.log_tails import exceeds_flight_limits, find_used_session
+from zabcheck.traces.disks.log_tails import find_used_session, suggests_commit
 from zabcheck.traces.event import (
     Committed,
     ElectionBegan,
@@ -187,9 +187,7 @@ class CommitTracker(Rule):
                 tail = disks[sid := end.server or 0].list_tail(omitting.zxid, end.zxid)
                 if used := find_used_session(tail, may_upgrade=upgrades is not False):
                     yield Commit(int(used[0].zxid), used, epoch.numbering, is_independent=False)
-                elif exceeds_flight_limits(tail) or (
-                    not upgrades and find_used_session(tail, may_upgrade=False)
-                ):
+                elif suggests_commit(tail, upgrades_sessions=upgrades):
                     doubt = LongLogTail(frozenset({sid}), frozenset(), is_disk_replaced=False)
                     yield Commit(int(end.zxid), (end,), epoch.numbering, is_independent=False, doubt=doubt)
 

@@ -24,7 +24,7 @@ DEBIAN = "Debian"
 JARS = [DEBIAN_JAR_DIR / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]
 
 
-def is_installed():
+def is_installed() -> bool:
     """Return whether Debian's package can run."""
     return shutil.which("java") is not None and all(jar.exists() for jar in JARS)
 

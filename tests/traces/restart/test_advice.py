@@ -108,7 +108,7 @@ COPY = ["set aside", "copy"]
 ANSWERS = {
     "outage-full-disk": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-one-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
-    "full-disk-restored": (4, ["move files"], None),
+    "full-disk-restored": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-two-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 73"),
     "outage-one-wiped": (4, COPY, "servers 1 and 2 first would lose 22"),
     "one-wiped": (0, COPY, "servers 1 and 2 first would lose 22"),

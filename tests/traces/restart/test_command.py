@@ -28,7 +28,8 @@ def run(capsys, folder, *options):
 @pytest.mark.parametrize(
     ("name", "options", "status"),
     [
-        ("restored", (), 0),
+        ("lagging", (), 0),
+        ("restored", (), 1),
         ("five-one-wiped", (), 1),
         ("gap-restored", (), 1),
         ("full-disk-two-wiped", ("--repair", "3"), 1),

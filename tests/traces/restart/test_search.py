@@ -35,9 +35,9 @@ REAL = {
     "lagging": ({}, [], (2, 3)),
     "gap": ({}, [], (1, 2)),
     "five": ({}, [], (3, 4, 5)),
-    "restored": ({}, [], (1, 3)),
+    "restored": ({}, [(1, 2)], (1, 3)),
     "full-disk": ({"repair": 3}, [], (2, 3)),
-    "full-disk-restored": ({"repair": 3}, [], (1, 3)),
+    "full-disk-restored": ({"repair": 3}, [(1, 2)], (1, 3)),
     "one-wiped": ({}, [(1, 2)], (1, 3)),
     "two-wiped": ({}, [(1, 2)], (1, 3)),
     "outage-full-disk": ({"repair": 3}, [(1, 2)], (1, 3)),
@@ -54,7 +54,7 @@ def test_real_ensemble(name, ensembles):
     result = check(ensembles / name, **scope)
     assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
     assert result.restart.recommended.first == recommended
-    assert ("no disk was restored" in result.assumptions) == (name in ("restored", "full-disk-restored"))
+    assert "no disk was restored" not in result.assumptions
     assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-2846"] * (name == "gap-restored")
 
 
@@ -151,6 +151,19 @@ def test_a_release_that_sends_no_log_truncates_within_a_long_committed_log(tmp_p
     assert len(list_harmful(check(folder, release="3.4.14"))) == 3
 
 
+@pytest.fixture
+def without_sessions(monkeypatch):
+    """Hide the evidence of the sessions in a log, as if the clients had connected earlier."""
+    monkeypatch.setattr("zabcheck.traces.disks.log_tails.find_used_session", lambda *_, **__: None)
+
+
+@pytest.mark.usefixtures("without_sessions")
+def test_a_pass_that_drops_transactions_names_its_assumption(ensembles):
+    result = check(ensembles / "restored")
+    assert (result.verdict, "no disk was restored" in result.assumptions) == ("holds", True)
+
+
+@pytest.mark.usefixtures("without_sessions")
 def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_path):
     folder = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "r")
     shutil.rmtree(folder / "s2/version-2", ignore_errors=True)
@@ -165,6 +178,7 @@ def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_pa
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_sessions")
 def test_no_pass_drops_transactions_beside_a_loss_in_the_logs():
     recording = Path(__file__).parents[2] / "data/operators/grown-lagging-first.tar.gz"
     assert list_doubts(check(recording, release="3.9.5")) == [("earlier loss", ())]

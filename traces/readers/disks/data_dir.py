@@ -32,7 +32,14 @@ from zabcheck.formats.disk.transaction_log import (
 from zabcheck.formats.errors import UncaughtError, UnreadableError
 from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT, encode_long
-from zabcheck.formats.transactions import MULTI, RECONFIG, TXN_HEADER, decode_txn, fingerprint_txn
+from zabcheck.formats.transactions import (
+    MULTI,
+    RECONFIG,
+    TXN_HEADER,
+    decode_txn,
+    fingerprint_txn,
+    fingerprint_without_digest,
+)
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.event import (
     Configured,
@@ -206,6 +213,7 @@ def _convert_log_records(
             at=f"{location}{offset}",
             zxid=Hex(zxid),
             body=Hex(checksum << 32 | len(payload)) if kind != MULTI else Hex(fingerprint_txn(payload)),
+            bare_body=Hex(bare) if (bare := fingerprint_without_digest(payload)) else None,
             type=kind,
             session=Hex(to_unsigned64(session)),
             cxid=cxid,

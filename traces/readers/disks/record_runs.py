@@ -45,7 +45,7 @@ class RecordRun(Base):
     def create_record(self, zxid: int) -> Record:
         """Return the event of one of the records."""
         position = zxid - self.zxid
-        offset, session, cxid, _, time, kind = self.block.unpack_header(self.index + position)
+        offset, session, cxid, _, time, kind, bare_body = self.block.unpack_header(self.index + position)
         return Record(
             track=self.track,
             seq=self.seq + position,
@@ -54,6 +54,7 @@ class RecordRun(Base):
             at=f"{self.at} at byte {offset}",
             zxid=Hex(zxid),
             body=Hex(self.block.get_fingerprint(self.index + position)),
+            bare_body=Hex(bare_body) if bare_body else None,
             type=kind,
             session=Hex(to_unsigned64(session)),
             cxid=cxid,

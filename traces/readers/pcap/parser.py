@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Literal, TypeAlias
 
 from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
-from zabcheck.formats.transactions import fingerprint_txn
+from zabcheck.formats.transactions import fingerprint_txn, fingerprint_without_digest
 from zabcheck.formats.wire.election_messages import (
     PROTOCOL_VERSIONS,
     SASL_MAGIC,
@@ -398,6 +398,9 @@ class _CaptureParser:
             zxid=None if packet.type in PACKETS_WITHOUT_ZXID else Hex(packet.zxid),
             epoch=packet.epoch,
             body=None if transaction is None else Hex(fingerprint_txn(transaction)),
+            bare_body=Hex(bare)
+            if transaction and (bare := fingerprint_without_digest(transaction))
+            else None,
         )
 
     def _resolve_sids(self, *sides: _FlowState) -> None:

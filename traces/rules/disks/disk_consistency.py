@@ -20,9 +20,9 @@ from math import inf
 from operator import itemgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.transactions import may_differ_only_by_digest
 from zabcheck.formats.zxids import find_snapshot_start, get_counter, get_epoch, make_zxid
 from zabcheck.model.zookeeper.catalog.switches import Sync
+from zabcheck.traces.disks.equal_records import are_copies
 from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.replay_plan import Span, find_links
 from zabcheck.traces.event import (
@@ -446,14 +446,12 @@ class DiskConsistencyRule(Rule):
             record = known.create_record(zxid)
             known = self._checksums[zxid] = (record.body, record)
         other_body, other = known
-        if other_body == body:
+        if are_copies(other, event):
             self.context.record_pass(SAME_ZXID, alias="RecordAgreement")
             return
         is_proposal, other_is_proposal = isinstance(event, Sent), isinstance(other, Sent)
         if is_proposal and other_is_proposal:
             return  # `LeaderEpochRule` compares proposals with each other
-        if is_proposal != other_is_proposal and may_differ_only_by_digest(other_body, body):
-            return  # older releases omit the digest from proposals that they read back from the log
         mismatch = RecordMismatch(
             Hex(zxid),
             TransactionCopy(event.server, Hex(body), is_proposal),

@@ -39,6 +39,7 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.traces import jsonl
     from zabcheck.traces.diagnosis.timeline import Timeline, drop_duplicate_log_events
     from zabcheck.traces.ingest.recording import open_recording
+    from zabcheck.traces.validate import export_recording
 
     announce_bundled(args.paths)
     redactor = prepare_redaction(args)
@@ -56,7 +57,7 @@ def run(arguments: Sequence[str]) -> int:
     if output is not None:
         count = None
         with open_stream(output) as stream:
-            count = jsonl.write(recording.export_events(), stream)
+            count = jsonl.write(export_recording(recording), stream)
         if count is not None and not args.quiet:  # None after a broken pipe
             destination = f" to {output.name}" if redactor is None else ""
             print_stderr(f"zabcheck: note: wrote {count:,} events{destination}")

@@ -47,7 +47,7 @@ HEADER_BYTES = FILE_HEADER.pack(MAGIC, 2, 0)
 MAX_SCAN_BYTES = 2**24
 
 # The position of a record in a buffer, and its transaction's header.
-_BLOCK_HEADER = Struct(f">Q{TXN_HEADER.format[1:]}")
+_BLOCK_HEADER = Struct(f">Q{TXN_HEADER.format[1:]}Q")
 _ZEROS = bytes(CHUNK_SIZE)
 _CHECKSUM_CANDIDATE = re.compile(rb"(?=\0{4}.{0,3}[^\0])", re.DOTALL)
 
@@ -90,7 +90,7 @@ class RecordBlock:
         return int.from_bytes(self.fingerprints[8 * index : 8 * index + 8])
 
     def unpack_header(self, index: int) -> tuple[int, ...]:
-        """Return a record's file offset, followed by the fields of `TXN_HEADER`."""
+        """Return a record's file offset, the fields of `TXN_HEADER`, and its `fingerprint_without_digest` or 0."""
         position, *fields = _BLOCK_HEADER.unpack_from(self.headers, index * _BLOCK_HEADER.size)
         return self.buffer_offset + position, *fields
 

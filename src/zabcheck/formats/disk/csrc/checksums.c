@@ -30,10 +30,10 @@ u32 update_crc32(u32 crc, Bytes bytes) {
     return ~crc;
 }
 
-/* The sums do not overflow below 256 MiB. */
-u32 compute_adler32(Bytes bytes) {
+/* The checksum of no bytes is 1. The sums do not overflow below 256 MiB. */
+u32 update_adler32(u32 adler, Bytes bytes) {
     const u8 *at = bytes.data, *end = at + bytes.size;
-    u64 low = 1, high = 0;
+    u64 low = adler & 0xFFFF, high = adler >> 16;
     /* Compilers vectorize the inner loop. Its sums fit in 16 bits. */
     for (; end - at >= 16; at += 16) {
         uint16_t sum = 0, weighted_sum = 0;

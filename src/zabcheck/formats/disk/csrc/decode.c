@@ -190,17 +190,21 @@ void scan_records(Bytes buffer, size_t position, size_t max_count, bool sums_crc
         u64 zxid = get64(payload.data + TXN_ZXID);
         u32 type = get32(payload.data + TXN_TYPE);
         if (type == OP_RECONFIG || (scan->count && (zxid != previous_zxid + 1 || !(u32)zxid))) return;
-        if (compute_adler32(payload) != checksum) return;
+        Bytes bare = {payload.data, payload.size - DIGEST_SIZE}, digest = {bare.data + bare.size, DIGEST_SIZE};
+        u32 bare_checksum = update_adler32(1, bare);
+        if (update_adler32(bare_checksum, digest) != checksum) return;
+        bool has_digest = bare.size >= TXN_HEADER_SIZE && get32(digest.data) == DIGEST_VERSION;
         u64 fingerprint = checksum << 32 | payload.size;
         if (type == OP_MULTI && has_error_operation(payload)) {
             Txn txn;
             if (!decode_txn(payload, &txn)) return;
-            fingerprint = (u64)compute_adler32((Bytes){payload.data, TXN_HEADER_SIZE}) << 32 | TXN_HEADER_SIZE;
+            fingerprint = (u64)update_adler32(1, (Bytes){payload.data, TXN_HEADER_SIZE}) << 32 | TXN_HEADER_SIZE;
         }
         if (sums_crcs) scan->crc_sum += update_crc32(0, payload);
         put64(scan->fingerprints[scan->count], fingerprint);
         put64(scan->headers[scan->count], scan->end);
         memcpy(scan->headers[scan->count] + 8, payload.data, TXN_HEADER_SIZE);
+        put64(scan->headers[scan->count] + 8 + TXN_HEADER_SIZE, has_digest ? (u64)bare_checksum << 32 | bare.size : 0);
         scan->end = buffer.size - reader.rest.size;
         previous_zxid = zxid;
     }

@@ -49,7 +49,7 @@ static inline void put64(u8 *at, u64 value) {
 
 void init_crc32(void);
 u32 update_crc32(u32 crc, Bytes bytes);
-u32 compute_adler32(Bytes bytes);
+u32 update_adler32(u32 adler, Bytes bytes);
 
 /* decode.c */
 
@@ -99,7 +99,8 @@ typedef struct {
     size_t end;  /* the position after the last record */
     u64 crc_sum; /* of the payloads, if requested */
     u8 fingerprints[MAX_RUN_LENGTH][8];
-    u8 headers[MAX_RUN_LENGTH][8 + TXN_HEADER_SIZE]; /* the position of the record, and the header of its payload */
+    /* The position of the record, the header of its payload, and its `fingerprint_without_digest` or 0. */
+    u8 headers[MAX_RUN_LENGTH][8 + TXN_HEADER_SIZE + 8];
 } RecordScan;
 
 bool is_ordinary_path(Bytes path);

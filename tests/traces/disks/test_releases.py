@@ -1,0 +1,79 @@
+"""A server's release, and the operations that it does not apply."""
+
+import shutil
+
+import pytest
+
+import zabcheck
+from tests.traces.replica_files import Leader, encode_multi
+from tests.traces.restart.test_search import check, list_doubts
+
+JOBS = tuple(f"/jobs/b{number}" for number in range(10))
+
+
+def restart(folder, **scope):
+    return zabcheck.check("restart", {"recording": folder, **scope})
+
+
+@pytest.mark.parametrize(("name", "release"), [("probed", "3.6.3"), ("upgraded", "3.9.5")])
+def test_restart_searches_the_last_release(name, release, recorded):
+    result = restart(recorded / name)
+    assert (result.plan.release, result.restart.is_release_assumed) == (release, False)
+    assert restart(recorded / name, release="3.7.2").plan.release == "3.7.2"
+
+
+@pytest.mark.parametrize(("year", "release"), [(2001, "3.9.5"), (2041, "3.6.3")])
+def test_the_later_of_probe_and_start_decides(year, release, recorded, tmp_path):
+    for home in shutil.copytree(recorded / "upgraded", tmp_path / "r").iterdir():
+        probe = (recorded / "probed" / home.name / "srvr.txt").read_text()
+        header = f"# srvr localhost:2181 at {year}-01-01 00:00:00 +0000\n"
+        (home / "srvr.txt").write_text(header + probe[probe.index("Zookeeper version") :])
+    assert restart(tmp_path / "r").plan.release == release
+
+
+@pytest.mark.parametrize(
+    ("release", "paths"), [("3.6.4", JOBS), ("3.7.2", ()), ("3.8.0", JOBS), ("3.8.7", ()), ("3.9.6", ())]
+)
+def test_a_rollback_that_omits_half_of_each_multi_has_no_plan(release, paths, recorded):
+    result = check(recorded / "before-rollback", release=release)
+    assert {disk.faults.unapplied for disk in result.restart.disks} == {paths}
+    assert (result.verdict == "holds", bool(result.plan.procedure), result.plan.choices) == (
+        not paths,
+        not paths,
+        (),
+    )
+    outcome = zabcheck.validate(recorded / "before-rollback", release)
+    assert (outcome.status, {each.is_only_at_risk for each in outcome.recoveries}) == (
+        "healthy",
+        {bool(paths)},
+    )
+
+
+def test_an_older_follower_does_not_have_the_same_tree(recorded):
+    outcome = zabcheck.validate(recorded / "mixed")
+    assert (outcome.status, outcome.replicas.agreeing_servers) == ("diverged", (2, 3))
+    assert [len(each.damage.unapplied) for each in outcome.recoveries] == [10, 0, 0]
+
+
+@pytest.mark.parametrize(("name", "servers"), [("mixed", (1,)), ("rolled-back", (1, 2))])
+def test_no_copy_repairs_an_older_release(name, servers, recorded):
+    result = restart(recorded / name)
+    assert list_doubts(result) == [("unknown operation", servers)]
+    assert (result.plan.procedure, result.plan.choices) == (None, ())
+
+
+def test_the_newer_release_recovers_the_changes_from_the_logs(recorded):
+    assert check(recorded / "mixed", release="3.9.5").verdict == "holds"
+    assert check(recorded / "rolled-back", release="3.9.5").plan.choices[0].source == 1
+
+
+@pytest.mark.parametrize(("has_snapshot", "paths"), [(False, ("/b", "/c")), (True, ())])
+def test_the_rest_of_the_multi_is_omitted_unless_a_snapshot_has_it(has_snapshot, paths, tmp_path):
+    leader = Leader()
+    first = leader.commit(leader.create("/alone", kind="create2"))
+    last = leader.commit(
+        encode_multi([leader.create("/a"), leader.create("/b", kind="create2"), leader.create("/c")])
+    )
+    leader.write_snapshot(tmp_path, last if has_snapshot else 0)
+    leader.write_log(tmp_path, [first, last])
+    assert zabcheck.validate(tmp_path, "3.8.1").recoveries[0].faults.unapplied == paths

@@ -1,0 +1,92 @@
+"""The compared tree is the one that ZooKeeper loads, and its faults reach the plan and the event file."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.traces.replica_files import Leader, write_file
+from tests.traces.restart.test_search import check
+from tests.traces.rules.test_replicas import compare, create_nodes, write_complete_disks
+from zabcheck import validate
+from zabcheck.cli.main import main
+
+BUGS = Path(__file__).parents[2] / "data/bugs"
+
+
+@pytest.mark.parametrize(
+    ("name", "status", "counts", "incomplete"),
+    [
+        ("background-snapshot", "diverged", [67, 67, 68], ()),
+        ("clickhouse-stopped", "diverged", [2740, 2734, 2740], (2,)),
+        ("observer-master", "diverged", [6, 6, 6], ()),
+        ("read-only", "healthy", [6, 6, 6], ()),
+    ],
+)
+def test_compared_trees_have_the_size_that_zookeeper_loads(name, status, counts, incomplete, recorded):
+    outcome = validate(recorded / name, "3.9.5")
+    assert (outcome.status, [each.znode_count for each in outcome.replicas.replicas]) == (status, counts)
+    assert outcome.replicas.incomplete_servers == incomplete
+
+
+@pytest.mark.parametrize(("name", "source"), [("clickhouse-stopped", 1), ("restored", 3)])
+def test_the_plan_copies_a_complete_server(name, source, recorded):
+    procedure = check(recorded / name, release="3.9.5").plan.procedure
+    assert (procedure.source, procedure.loss.path_count) == (source, 0)
+
+
+def test_a_server_with_a_discarded_write_is_the_last_choice(recorded):
+    plan = check(recorded / "background-snapshot", release="3.9.5").plan
+    assert (plan.procedure, [choice.source for choice in plan.choices]) == (None, [1, 3])
+
+
+@pytest.mark.parametrize("has_digests", [True, False])
+@pytest.mark.parametrize("later", [(), ("/later",)], ids=["idle", "written"])
+@pytest.mark.parametrize("write", [("create", "/a/b"), ("delete", "/a"), ("set_data", "/a", b"new")], ids=str)
+def test_finds_a_discarded_write_in_a_fuzzy_snapshot(write, later, has_digests, tmp_path):
+    leader = Leader(has_digests=has_digests)
+    (first,) = create_nodes(leader, "/a")
+    discarded = leader.commit(getattr(leader, write[0])(*write[1:]))
+    leader.start_epoch(first)
+    write_complete_disks(leader, tmp_path, [first, *create_nodes(leader, *later)])
+    leader.write_snapshot(tmp_path / "s3", first, leader.trees[discarded], end=discarded)
+    for home in tmp_path.iterdir():
+        write_file(home, "currentEpoch", b"2")
+    result = compare(tmp_path)
+    assert (result.odd_servers, result.incomplete_servers) == ((3,), ())
+
+
+def test_a_snapshot_that_is_ahead_of_the_copied_logs_neither_differs_nor_agrees(tmp_path):
+    leader = Leader()
+    first, uncopied = create_nodes(leader, "/a", "/b")
+    write_complete_disks(leader, tmp_path, [first])
+    leader.write_snapshot(tmp_path / "s3", first, leader.trees[uncopied], end=uncopied)
+    result = compare(tmp_path)
+    assert (result.is_diverged, result.agreeing_servers) == (False, (1, 2))
+
+
+def test_a_server_that_missed_a_delete_does_not_make_the_others_incomplete(tmp_path):
+    leader = Leader()
+    zxids = [
+        *create_nodes(leader, "/a", "/a/b"),
+        leader.commit(leader.delete("/a/b")),
+        *create_nodes(leader, "/a/c"),
+    ]
+    write_complete_disks(leader, tmp_path, zxids)
+    leader.write_snapshot(tmp_path / "s3", zxids[-1], leader.trees[zxids[1]] | leader.tree)
+    result = compare(tmp_path)
+    assert (result.odd_servers, result.incomplete_servers) == ((3,), ())
+
+
+@pytest.mark.parametrize("options", [(), ("--redact",)], ids=["plain", "redacted"])
+@pytest.mark.parametrize(
+    "name", ["diverged", "background-snapshot", "no-digest", "unlinked-child.tar.gz", "unloadable-acl.tar.gz"]
+)
+def test_an_event_file_has_the_status_of_its_recording(name, options, recorded, tmp_path):
+    source = (BUGS if "." in name else recorded) / name
+    expected = validate(source).status
+    assert (expected == "healthy") == (name == "no-digest")
+    for target in (tmp_path / "once.jsonl", tmp_path / "twice.jsonl"):
+        assert main(["trace", str(source), "-o", str(target), *options]) == 0
+        source = target
+    assert validate(source).status == expected
+    assert (main(["validate", str(source)]) == 0) == (expected == "healthy")
