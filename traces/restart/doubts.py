@@ -49,18 +49,25 @@ class TreeComparer:
         # The files of each disk that fails no digest but those of an incomplete leader.
         self._cleared: set[frozenset[str]] = set()
 
-    def mark_incomplete(self, found: Mapping[int, Disk]) -> dict[int, Disk]:
-        """Return the disks with the damage that only their comparison shows, which later comparisons then respect."""
+    def mark_incomplete(self, found: Mapping[int, Disk], replaced: Collection[int]) -> dict[int, Disk]:
+        """Return the disks with the damage that only their comparison shows, which later comparisons then respect.
+
+        An incomplete disk stays usable, and so a choice, unless a complete one that is not ``replaced`` is as recent.
+        """
         disks, trees = dict(found), self.compare(found.values())
+        if not trees.incomplete_servers:
+            return disks
+        cleared = {each.server for each in trees.replicas} - {each.server for each in trees.digest_mismatches}
+        self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
+        complete = [
+            disks[sid] for sid in cleared - {*trees.incomplete_servers, *replaced} if disks[sid].is_sound
+        ]
         for sid in trees.incomplete_servers:
+            if all(each.covered_or_logged_zxid < disks[sid].covered_or_logged_zxid for each in complete):
+                continue
             lost = LoadFaults(tuple(each.path for each in trees.differences if sid in each.missing_on))
             recovery = replace(disks[sid].recovery, damage=disks[sid].recovery.damage | lost)
             disks[sid] = replace(disks[sid], recovery=recovery)
-        if trees.incomplete_servers:
-            cleared = {each.server for each in trees.replicas} - {
-                each.server for each in trees.digest_mismatches
-            }
-            self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
         return disks
 
     @staticmethod

@@ -71,7 +71,7 @@ class StoppedEnsemble:
             what_if, first = WhatIf(), ()
         self.settings, found = Settings(recording), read_disks(recording)
         self._trees = TreeComparer(found.values(), trees)
-        self.found = self._trees.mark_incomplete(found)
+        self.found = self._trees.mark_incomplete(found, (*what_if.wipe, *what_if.restore))
         self.replicas = self._trees.compare(found.values()).replicas
         recording = _adopt_releases(recording, self.found)
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)

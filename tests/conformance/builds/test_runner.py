@@ -91,6 +91,21 @@ def test_an_exception_in_the_debugger_of_a_killed_server_voids_the_judgement(fol
     )
 
 
+def test_a_lost_connection_to_a_running_server_is_no_exit(folder, monkeypatch):
+    def judge(inspection):
+        inspection.ensemble.servers[1].vm.close()
+        return Judgement(Outcome.NOT_REPRODUCED, ())
+
+    monkeypatch.setitem(JUDGES, LOST_WRITE.judge, judge)
+    monkeypatch.setattr(ensemble, "LEADER_TIMEOUT", 0)
+    schedule = dataclasses.replace(LOST_WRITE, setup=LOST_WRITE.setup[:1], trigger=())
+    result = run_schedule(schedule, DEBIAN_JAR_DIR, folder)
+    assert (result.outcome, result.error) == (
+        Outcome.UNDECIDED,
+        "the debugger lost its connection to server 1",
+    )
+
+
 def test_stranded_server_is_reproduced_only_after_the_second_crash(folder):
     schedule = SCHEDULES["two-crashes"]
     result = run_schedule(schedule, DEBIAN_JAR_DIR, folder / "twice")

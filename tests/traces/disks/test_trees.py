@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.traces.replica_files import Leader, write_file
+from tests.traces.restart.ensembles import Server, write_ensemble
 from tests.traces.restart.test_search import check
 from tests.traces.rules.test_replicas import compare, create_nodes, write_complete_disks
 from zabcheck import validate
@@ -32,6 +33,21 @@ def test_compared_trees_have_the_size_that_zookeeper_loads(name, status, counts,
 def test_the_plan_copies_a_complete_server(name, source, recorded):
     procedure = check(recorded / name, release="3.9.5").plan.procedure
     assert (procedure.source, procedure.loss.path_count) == (source, 0)
+
+
+@pytest.mark.parametrize(("options", "sources"), [({}, [2, 1]), ({"wipe": 1}, [2])])
+def test_an_incomplete_quorum_with_later_commits_remains_a_choice(options, sources, tmp_path):
+    leader = Leader()
+    zxids = create_nodes(leader, "/a", "/a/lost")
+    write_ensemble(tmp_path, [Server(files={"currentEpoch": b"1"})] * 3)
+    write_complete_disks(leader, tmp_path, zxids)
+    del leader.tree["/a/lost"]
+    later = create_nodes(leader, "/b", "/c", "/d")
+    for home in (tmp_path / "s2", tmp_path / "s3"):
+        leader.write_snapshot(home, later[0])
+        leader.write_log(home, later)
+    assert validate(tmp_path).replicas.incomplete_servers == (2, 3)
+    assert [choice.source for choice in check(tmp_path, **options).plan.choices] == sources
 
 
 def test_a_server_with_a_discarded_write_is_the_last_choice(recorded):

@@ -7,6 +7,7 @@ import socket
 from contextlib import suppress
 from datetime import datetime
 from itertools import combinations
+from subprocess import TimeoutExpired
 from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.errors import UsageError
@@ -105,7 +106,10 @@ class DebuggableProcesses(ApacheEnsemble):
 
     def describe_kill_signal(self, sid: int) -> str:
         """Wait for a server to exit, and describe the signal that killed it; empty if it exited by itself."""
-        status = self._processes[sid].wait(LEADER_TIMEOUT)  # its sockets close shortly before it exits
+        try:
+            status = self._processes[sid].wait(LEADER_TIMEOUT)  # its sockets close shortly before it exits
+        except TimeoutExpired:
+            raise DebuggerError(f"the debugger lost its connection to server {sid}") from None
         return self.ended()[sid] if status < 0 else ""
 
 

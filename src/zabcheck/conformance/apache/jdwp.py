@@ -477,7 +477,7 @@ class JdwpClient:
             raise DebuggerError(f"JDWP command {command_set}.{command_id} timed out") from None
         del self._replies[packet_id]
         if outcome is None or outcome[0] == VM_DEAD:
-            raise JvmExitedError("the JVM exited")
+            raise JvmExitedError(self.failure or "the JVM exited")
         error, body = outcome
         if error:
             raise DebuggerError(f"JDWP command {command_set}.{command_id} failed with error code {error}")
