@@ -198,7 +198,8 @@ $(CLIENTS)/projects: requirements/projects.txt
 	@touch $@
 
 # Debug information would take a sixth of the compiler's time. ZABCHECK_CFLAGS=-g restores it.
-.venv/tests: .venv/packages $(CORE_SOURCES)
+# A newer command comes from `pip install .`, whose copy would hide later edits.
+.venv/tests: .venv/packages $(CORE_SOURCES) $(wildcard .venv/bin/zabcheck)
 	@echo "Compiling zabcheck" >&2
 	@rm -f $(EXTENSIONS)
 	@ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g0 $$ZABCHECK_CFLAGS" $(DEV) -m pip $(PIP_INSTALL) --no-build-isolation --no-deps -e .

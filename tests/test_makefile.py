@@ -1,5 +1,6 @@
 """What `make check` and `make test` install, on mocks of the installers."""
 
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -45,6 +46,13 @@ def test_only_the_first_target_installs_and_pip_replaces_a_failing_uv(clone, tar
     assert (status, locked) == (0, installers)
     status, calls, _ = make(clone, targets[1])
     assert (status, len(calls)) == (0, 1)
+
+
+def test_an_ordinary_installation_is_made_editable_again(clone):
+    make(clone, "check")
+    later = (clone / ".venv/tests").stat().st_mtime + 1
+    os.utime(clone / ".venv/bin/zabcheck", (later, later))
+    assert make(clone, "check")[1][0].endswith(" -e .")
 
 
 def test_a_failed_installation_is_repeated(clone):

@@ -244,11 +244,8 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
         for name in ("P1s", "P2"):
             del result["properties"][name], result["property_details"][name]
         del result["disruptions"][-1]["action"], result["property_details"]["AckDurability"]["needs"]
-    for added in (
-        "break_with_late_acks",
-        "leader_process_late_ack",
-        "crash_in_snapshot",
-    ):  # by 0.4.0 and 0.5.0
+    # Added by 0.4.0 and 0.5.0.
+    for added in ("break_with_late_acks", "leader_process_late_ack", "crash_in_snapshot"):
         current["coverage"]["transitions"]["never"].remove(added)
     assert select_stored(current, stored) == stored
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]

@@ -89,8 +89,7 @@ def server(tmp_path_factory):
     """A folder in place of GitHub, with this repository as OWNER/zabcheck."""
     folder = tmp_path_factory.mktemp("server")
     repository = checked_out(folder / "OWNER")
-    for name in ("tests", "docs"):  # not installed, and most of what Git would compress and copy
-        shutil.rmtree(repository / name)
+    shutil.rmtree(repository / "tests")  # not installed, and most of what Git would compress and copy
     commit_all(repository)
     for tag in ("REVISION", "v9.9"):
         run("git", "tag", tag, cwd=repository)

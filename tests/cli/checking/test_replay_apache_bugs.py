@@ -84,7 +84,7 @@ ROWS = [
 
 @pytest.mark.parametrize(
     ("bug", "options", "affected", "fixed", "diverging_step"),
-    # A row without jars costs nothing, so it would be the only one that CI selects.
+    # CI needs a row with both an affected and a fixed build.
     [
         pytest.param(*row, id=row[0], marks=[pytest.mark.always] * (row[0] == "ZOOKEEPER-4685"))
         for row in ROWS

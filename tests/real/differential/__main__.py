@@ -117,9 +117,9 @@ def main() -> int:
     if not builds:
         parser.error("ZooKeeper is not installed: make zookeeper-jars")
     for release, jars in builds.items():
-        drawn = [each for each in programs if draw_release(builds, each.file.stem) == release]
-        sys.stdout.write(f"ZooKeeper {release}: {', '.join(each.file.stem for each in drawn)}\n")
-        record(drawn, folder, args.rounds, args.jobs, jars)
+        if drawn := [each for each in programs if draw_release(builds, each.file.stem) == release]:
+            sys.stdout.write(f"ZooKeeper {release}: {', '.join(each.file.stem for each in drawn)}\n")
+            record(drawn, folder, args.rounds, args.jobs, jars)
     fixed = {program.file.stem: compare(program, folder) for program in fixed_programs}
     generated = [compare(program, folder) for program in random_programs]
     summarize("fixed programs", list(fixed.values()))
