@@ -94,7 +94,7 @@ def _compare_histories(
     result = comparator.compare()
     # A second history shows as a divergence, so a sound ensemble does not pay for the search.
     if not result.is_diverged or len(histories := group_by_history(comparator.runs_by_server)) < 2:
-        return result
+        return result.withhold_agreement(comparator.substituted, SkipReason.INCOMPLETE_LOG)
     parts: list[ReplicaComparison] = []
     trees: dict[int, Mapping[str, bytes]] = {}
     for servers in histories:
@@ -165,7 +165,7 @@ class _Comparator:
         self._votes: dict[int, _Vote] = {}
         self._epoch_links: dict[int, Link] = {}
         self._skipped: dict[int, SkipReason] = {}
-        self._substituted: set[int] = set()
+        self.substituted: set[int] = set()
         self._mismatches: list[DigestMismatch] = []
         self.trees: dict[int, Mapping[str, bytes]] = {}  # the rebuilt ones, by server
 
@@ -193,7 +193,7 @@ class _Comparator:
             result,
             skipped=tuple(SkippedReplica(*entry) for entry in sorted(self._skipped.items())),
             digest_mismatches=tuple(sorted(self._mismatches, key=lambda mismatch: mismatch.server)),
-        ).withhold_agreement(self._substituted, SkipReason.INCOMPLETE_LOG)
+        )
 
     def _load(self) -> None:
         """Index the logs and load each server's snapshot."""
@@ -253,7 +253,7 @@ class _Comparator:
                 self._pending[server] = snapshot
                 return
             self._skipped[server] = SkipReason.INCOMPLETE_LOG
-            self._substituted.add(server)
+            self.substituted.add(server)
             del snapshot  # frees the tree before the next one is loaded
 
     def _list_links(self) -> list[Link]:
@@ -286,7 +286,7 @@ class _Comparator:
     def _rebuild(self, plans: Mapping[int, ReplayPlan]) -> list[RebuiltTree]:
         """Replay the plans, and return the trees of the servers for which no transaction was missing."""
         snapshots = {server: self._pending.pop(server) for server in plans}
-        self._substituted.update(sid for sid, plan in plans.items() if plan.fills_gap(self._disks[sid].logs))
+        self.substituted.update(sid for sid, plan in plans.items() if plan.fills_gap(self._disks[sid].logs))
         # Servers with equal snapshots and logs share one replay. Equality must be decided before any tree changes.
         inputs = [_summarize_input(snapshots[server], plan) for server, plan in plans.items()]
         originals = [list(plans)[inputs.index(summary)] for summary in inputs]

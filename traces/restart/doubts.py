@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cache
-from itertools import combinations, product
+from itertools import combinations, product, starmap
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
@@ -28,15 +28,19 @@ if TYPE_CHECKING:
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
     """Yield a doubt for each pair of logs in which a zxid has different records, as after an epoch was used twice."""
     for one, other in combinations(disks, 2):
-        for runs in product(one.fingerprints, other.fingerprints):
-            (start, earlier), (first, later) = sorted(runs, key=itemgetter(0))
-            overlap = memoryview(earlier)[(first - start) * FINGERPRINT_SIZE :][: len(later)]
-            last = first + len(overlap) // FINGERPRINT_SIZE - 1
-            if not later.startswith(overlap) and (
-                zxid := find_different_record(first, last, one.runs, other.runs)
-            ):
+        if all(starmap(_are_identical, product(one.fingerprints, other.fingerprints))):
+            continue
+        for run, other_run in product(one.runs, other.runs):
+            first, last = max(run.first, other_run.first), min(run.last, other_run.last)
+            if zxid := find_different_record(first, last, [run], [other_run]):
                 yield Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
                 break
+
+
+def _are_identical(*runs: tuple[int, bytearray]) -> bool:
+    """Return whether two runs have equal fingerprints where they overlap, so that no record must be read."""
+    (start, earlier), (first, later) = sorted(runs, key=itemgetter(0))
+    return later.startswith(memoryview(earlier)[(first - start) * FINGERPRINT_SIZE :][: len(later)])
 
 
 class TreeComparer:

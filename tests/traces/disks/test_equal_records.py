@@ -4,7 +4,7 @@ from struct import pack
 
 import pytest
 
-from tests.traces.restart.ensembles import Server, write_ensemble, zxids
+from tests.traces.restart.ensembles import Server, encode_log, write_ensemble, zxids
 from tests.traces.restart.test_search import check
 from tests.traces.zookeeper_files import log, payload, record, text
 from zabcheck import validate
@@ -18,6 +18,13 @@ LIKE_A_DIGEST = pack(">ii", 2, 0)
 def test_a_follower_without_digests_is_sound(recorded):
     assert validate(recorded / "no-digest").status == "healthy"
     assert check(recorded / "no-digest", release="3.9.5").verdict == "holds"
+
+
+def test_restart_compares_each_copy_of_a_repeated_zxid(tmp_path):
+    history = zxids(1, 5)
+    repeating = Server(history, 1, files={"log.100000004": encode_log(history[3:], cxid=9)})
+    doubts = check(write_ensemble(tmp_path, [Server(history, 1), repeating])).restart.doubts
+    assert [doubt.detail for doubt in doubts] == ["transaction 0x100000004"]
 
 
 @pytest.mark.parametrize("is_native", [True, False])

@@ -80,6 +80,15 @@ def test_a_snapshot_that_is_ahead_of_the_copied_logs_neither_differs_nor_agrees(
     assert (result.is_diverged, result.agreeing_servers) == (False, (1, 2))
 
 
+def test_a_substituted_snapshot_still_shows_a_second_history(tmp_path):
+    leader, other = Leader(), Leader()
+    write_complete_disks(leader, tmp_path, create_nodes(leader, "/a"), (1, 2))
+    first, uncopied = create_nodes(other, "/other", "/b")
+    write_complete_disks(other, tmp_path, [first], (3,))
+    other.write_snapshot(tmp_path / "s3", first, other.trees[uncopied], end=uncopied)
+    assert compare(tmp_path).odd_servers == (3,)
+
+
 def test_a_server_that_missed_a_delete_does_not_make_the_others_incomplete(tmp_path):
     leader = Leader()
     zxids = [
