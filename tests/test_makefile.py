@@ -1,4 +1,4 @@
-"""What `make check` and `make test` install, on mocks of the installers."""
+"""The installation by `make check` and `make test`, with mocks of the installers."""
 
 import os
 import shutil

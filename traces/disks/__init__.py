@@ -1,4 +1,4 @@
-"""Derives what each server's disk holds. The rules, the restart search and the advice only read these facts.
+"""Derives the facts about each server's disk that the rules, the restart search and the advice share.
 
 =====================  ================================================================================
 `next_start`           a server's release, and the result of its next start, from the next four

@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from zabcheck.formats import transactions
 from zabcheck.formats.disk import native
-from zabcheck.formats.transactions import decode_txn, list_changed_paths
 from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
@@ -47,7 +47,7 @@ def build_tree(disk: Disk, acl_table: AclTable) -> Mapping[str, bytes]:
     return build(ReplicaTree(acl_table))
 
 
-def list_dropped_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:
+def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:
     """Yield the znodes that the transactions changed. Where no log has them all, the holders' trees show some."""
     unlogged = []
     for each in ranges:
@@ -55,7 +55,8 @@ def list_dropped_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> It
         count = 0
         for count, (_, payload) in enumerate(read_segments(max(logged, key=_count_records)), 1):
             _report(count)
-            yield from list_changed_paths(decode_txn(payload, "a transaction").effective_operations)
+            txn = transactions.decode_txn(payload, "a transaction")
+            yield from transactions.list_changed_paths(txn.effective_operations)
         if count < each.count or not each.is_count_exact:
             unlogged.append(each)
     for disk in disks:

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.replica_tree import AclTable
-from zabcheck.traces.restart.losses import build_tree, list_dropped_paths, list_other_znodes
+from zabcheck.traces.restart.losses import build_tree, list_changed_paths, list_other_znodes
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -215,7 +215,7 @@ class _Planner:
             rivals = [disk for disk in self._ensemble.supplied if self._conflict(kept, disk)]
         relatives = [disk for disk in self._ensemble.supplied if disk not in rivals]
         found = chain(
-            list_dropped_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
+            list_changed_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
         )
         paths = list(dict.fromkeys(found))
         best = result.orders[0]
