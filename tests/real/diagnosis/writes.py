@@ -63,6 +63,8 @@ class Mix:
     has_replay_hazards: bool = False
     """whether parents are created again and ACLs come and go, after which ZooKeeper may load a snapshot wrongly; see
     docs/found/zookeeper-restart-loses-znode.md"""
+    has_create2_in_multis: bool = False
+    """whether a multi may have a create2, which tears it on the older servers of a mixed ensemble"""
 
 
 def make_user_acl(user: int) -> list[ACL]:
@@ -132,7 +134,8 @@ class Writer:
         parent = rng.choice(PARENTS)
         leaf = f"{parent}/n{rng.randrange(6)}"
         weights = {"create": 8, "delete": 6, "set": 8, "acl": 3, "multi": 8, "ephemeral": 3, "sequential": 2}
-        weights |= {"ttl": 1, "container": 1, "renew": int(self._mix.has_replay_hazards)}
+        weights |= {"ttl": 1, "container": 1, "reserve": 1, "renew": int(self._mix.has_replay_hazards)}
+        in_multi = None if self._mix.has_create2_in_multis else Create
         match rng.choices(list(weights), list(weights.values()))[0]:
             case "create":
                 return [self._create(leaf)]
@@ -145,7 +148,12 @@ class Writer:
             case "multi":
                 operations = [SetData(rng.choice(TOPS), self._draw_data(), ANY_VERSION)]
                 operations += rng.choice(([], [CheckVersion(leaf, 0)], [Delete(leaf, ANY_VERSION)]))
-                return [Transaction([*operations, self._create(leaf, kind=Create)])]
+                return [Transaction([*operations, self._create(leaf, kind=in_multi)])]
+            case "reserve":  # as ClickHouse commits a merged part
+                path = f"{parent}/v{self._make_name()}"
+                paths = (path, path, f"{path}/c")[: 2 + self._mix.has_replay_hazards]
+                first, *others = (self._create(each, kind=in_multi) for each in paths)
+                return [Transaction([first, Delete(path, ANY_VERSION), *others])]
             case "ephemeral":
                 return [self._create(leaf, EPHEMERAL)]
             case "sequential":

@@ -40,7 +40,7 @@ class BusyPlan:
         cluster = Cluster(
             folder, list(ports), settings=settings, is_dynamic=rng.random() < 0.3, storage=Storage.draw(rng)
         )
-        mix = Mix(ballast=rng.choice((300, 1000)), has_replay_hazards=rng.random() < 0.15)
+        mix = Mix(rng.choice((300, 1000)), has_replay_hazards=rng.random() < 0.15, has_create2_in_multis=True)
         release = draw_release(releases, self.seed)
         for _ in range(5 if rng.random() < 0.15 else 3):
             cluster.add_server(release)
