@@ -39,7 +39,10 @@ _DOUBTS = {
     ),
     DoubtKind.UNREAD_FOLDER: (
         "{servers} may not read {detail}",
-        "put the files that each server reads into a version-2 beside its myid, and remove the others from the copy",
+        (
+            "on the server, make sure that its snapshots are in dataDir/version-2 and its logs in "
+            "dataLogDir/version-2, and copy again with `zabcheck collect`"
+        ),
     ),
     DoubtKind.MISPLACED_FILES: (
         "{servers} would exit because of misplaced files (see {detail})",
@@ -79,6 +82,13 @@ _DOUBTS = {
     DoubtKind.REPLACED_HISTORY: (
         "the disks have different data, and that of {servers} would be given up",
         "",
+    ),
+    DoubtKind.LATER_COPY: (
+        "{detail} has later transactions than every disk, and no server reads it",
+        (
+            "to keep them, copy its snapshots, logs and epoch files into one new folder, and run `zabcheck check "
+            "restart` with --restore N=DIR for {servers}; to give them up, leave it out of the recording"
+        ),
     ),
     DoubtKind.EARLIER_LOSS: ("the recording shows lost commits, and a start may drop their last copy", ""),
     DoubtKind.UNKNOWN_FOLDERS: (

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.format_versions import ARCHIVE, ARCHIVE_GAPS_KEY, ARCHIVE_MARKER
+from zabcheck.format_versions import ARCHIVE, ARCHIVE_GAPS_KEY, ARCHIVE_MARKER, ARCHIVE_READ_KEY
 from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import parse_server_line
 
@@ -89,6 +89,11 @@ class Member:
         if (code := self._process.returncode) and not self._read_messages("error:") + self._stop_reasons:
             gaps.append(f"the script exited with {code}")
         return gaps
+
+    @property
+    def has_read_disk(self) -> bool:
+        """Whether the script has ended normally and kept the ``myid``, which it does only with the whole disk."""
+        return self._process.returncode == 0 and self.files is not None and (self.files / "myid").exists()
 
     @property
     def files(self) -> Path | None:
@@ -249,7 +254,8 @@ class Collection:
             folders[-1].mkdir()
             _write_unknown_probe(folders[-1], "; ".join(errors.get(host, ["the server was not collected"])))
         marker = self._folder / ARCHIVE_MARKER
-        fields = {**ARCHIVE.fields, **({ARCHIVE_GAPS_KEY: gaps} if (gaps := self.list_gaps()) else {})}
+        gaps, read = self.list_gaps(), [member.sid for member in self.members if member.has_read_disk]
+        fields = {**ARCHIVE.fields, **({ARCHIVE_GAPS_KEY: gaps, ARCHIVE_READ_KEY: read} if gaps else {})}
         marker.write_text(f"{json.dumps(fields)}\n", encoding="utf-8")
         # Most of a transaction log is zeros, which the fastest level compresses well.
         with tarfile.open(name="", fileobj=stream, mode="w:gz", compresslevel=1) as archive:

@@ -61,6 +61,7 @@ ARCHIVE = FileFormat("archive", 1)
 ARCHIVE_MARKER = "zabcheck-archive.json"
 # In the marker of an incomplete archive: a list of the reasons.
 ARCHIVE_GAPS_KEY = "incomplete"
+ARCHIVE_READ_KEY = "read_disks"
 # Tests of version 1 state no version, use the fixture `check` and do not request a search.
 GENERATED_TEST = FileFormat("generated test", 2)
 # Reports and diagrams in third-party formats. The version covers the way zabcheck uses the format.

@@ -37,7 +37,7 @@ PLANNED = (
 # These correct the id or the list with which a server is outside the configuration.
 CORRECTIONS = (AdviceKind.ADD_TO_PEER_LIST, AdviceKind.FIX_CONFIGURATION)
 # With one of these, even disks that look intact may not be what the servers read.
-FILE_DOUBTS = (DoubtKind.UNREADABLE, DoubtKind.UNREAD_FOLDER, DoubtKind.MISPLACED_FILES)
+FILE_DOUBTS = (DoubtKind.UNREADABLE, DoubtKind.UNREAD_FOLDER, DoubtKind.MISPLACED_FILES, DoubtKind.LATER_COPY)
 
 
 @dataclass

@@ -18,7 +18,7 @@ def find_unfit_servers(
 ) -> set[int]:
     """Return the servers whose supplied directory is damaged, or has no transaction log."""
     damaged = {each.server for each in outcome.recoveries if each.reason and not each.is_only_at_risk}
-    supplied = {*disks, *(() if recording.is_archive_incomplete else recording.files.myids)}
+    supplied = {*disks, *recording.layouts}
     return damaged | {sid for sid in supplied if sid not in disks or not disks[sid].record_count}
 
 
@@ -29,9 +29,12 @@ def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, D
         return False
     unfit = find_unfit_servers(outcome, recording, disks)
     if {*recording.members.voters} - {*files.disks, *files.myids}:
-        return bool(unfit and incident and incident.is_outage)
+        return bool(incident and incident.is_outage)
     ends = {(disk.last_zxid, frozenset(disk.directory.epochs.items())) for disk in disks.values()}
-    return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or recording.read_errors)
+    is_unclear = recording.read_errors or any(
+        each.copies or each.unread for each in recording.layouts.values()
+    )
+    return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or is_unclear)
 
 
 def shows_loss(outcome: Outcome) -> bool:

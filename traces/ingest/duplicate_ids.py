@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from itertools import chain, combinations, islice
 from math import inf
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
@@ -14,6 +15,7 @@ from zabcheck.traces.readers.logs.patterns import STARTING_PEER_MESSAGE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.traces.ingest.settings import Settings
     from zabcheck.traces.readers.logs.files import ServerLog
 
 MAX_COMPARED_LINES = 100_000
@@ -93,6 +95,21 @@ def find_running_duplicates(report_folders: set[str], logs: Iterable[ServerLog])
         if not f"{folder}/".startswith(f"{home}/") and -inf < end < measure_time_span(folder_logs).first < inf
     ]
     return sorted([home, *later]) if later else []
+
+
+def is_copied_myid(folder: str, myids: Mapping[str, int], settings: Settings) -> bool:
+    """Return whether a ``myid`` is in a copy of a ``dataDir``, beside or below it, with no other id around them."""
+    names = {PurePosixPath(each.get("dataDir", "")).name for each in settings.by_path.values()} - {""}
+    path, sids = PurePosixPath(folder), {PurePosixPath(each): sid for each, sid in myids.items()}
+    for original in sids.keys() - {path}:
+        home = original.parent if original.name in names else original
+        is_outranked = path.name not in names or (
+            original.name in names and len(original.parts) < len(path.parts)
+        )
+        around = {sid for each, sid in sids.items() if each.is_relative_to(home)}
+        if is_outranked and path.is_relative_to(home) and len(around) == 1:
+            return True
+    return False
 
 
 def find_duplicate_ids(

@@ -45,7 +45,7 @@ from zabcheck.traces.ingest.config_files import (
 )
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
-from zabcheck.traces.ingest.disk_images import group_disk_images
+from zabcheck.traces.ingest.disk_images import DiskLayout, find_layout
 from zabcheck.traces.ingest.inputs import expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
@@ -73,6 +73,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base, TreeFault
     from zabcheck.traces.ingest.redaction import Redactor
+    from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import ConflictKind
 
@@ -110,8 +111,8 @@ class OpenRecording:
     stored_log_ends: Mapping[int, float] = field(default_factory=dict)
     # Whether an archive or a folder could not be listed to its end.
     may_lack_files: bool = False
-    # Whether ``collect`` had to leave out some files.
-    is_archive_incomplete: bool = False
+    # Of each server whose data directory was read, even if it has only a ``myid``.
+    layouts: Mapping[int, DiskLayout] = field(default_factory=dict)
     # Whether the user's zoo.cfg replaces those in the recording.
     is_config_given: bool = False
     # See `ServerInventory`.
@@ -262,12 +263,15 @@ class OpenRecording:
                 prefix = f"wire{number or ''}"
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
-    def list_final_disks(self) -> dict[int, list[Source]]:
-        """Return the files of each server's final disk, without those of earlier copies."""
-        return {
-            sid: next(group_disk_images(self.files, sid, folders))[1]
-            for sid, folders in sorted(self.files.disks.items())
-        }
+    def list_final_disks(self) -> dict[int, Sequence[Source]]:
+        """Return the files of each server's disk, if it has any, without those of copies."""
+        return {sid: layout.files for sid, layout in self.layouts.items() if layout.files}
+
+    def find_folders(self, sid: int) -> Folders | None:
+        """Return the paths of a server's folders on its host, if the recording shows them."""
+        servers = (*self.ensemble.voters, *self.ensemble.observers) if self.ensemble else ()
+        hosts = {each.addresses[0].host for each in servers}
+        return self.files.settings.find_folders(sid, shares_hosts=len(hosts) < len(servers))
 
     def redact_znode_path(self, path: str) -> str:
         """Return a path that was read directly from the files, as results show it."""
@@ -283,8 +287,10 @@ class OpenRecording:
         """Return one event stream for each server's disk and for each copy of a disk; see `read_data_dir`."""
         detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
         streams: list[Iterator[Base]] = []
-        for sid, folders in sorted(self.files.disks.items()):
-            for number, (name, sources) in enumerate(group_disk_images(self.files, sid, folders)):
+        for sid, layout in self.layouts.items():
+            for number, (name, sources) in enumerate({"": layout.files, **layout.copies}.items()):
+                if not sources:
+                    continue
                 track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)
                 streams.append(
                     data_dir.read_data_dir(
@@ -320,8 +326,8 @@ def open_recording(
     sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors))
     may_lack_files = bool(read_errors)
     notes: list[str] = []
-    files = discover_files(list(check_and_drop_markers(sources, notes)), read_errors)
-    is_archive_incomplete = bool(notes)
+    read_disks: list[set[int]] = []
+    files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
@@ -375,8 +381,15 @@ def open_recording(
         membership = membership.with_config_history(history)
     membership = replace(membership, is_release_given=is_release_given)
     model_name = header.model if header else None
+    only_myid = (files.myids.keys() - files.disks.keys()).intersection(*read_disks)
     selection = select_sources(files)
     notes += selection.notes
+    layouts = {sid: find_layout(files, sid, read_errors) for sid in sorted({*files.disks, *only_myid})}
+    notes += (
+        f"{each.unread.removeprefix(root)} is not in the dataDir or dataLogDir of server {sid}, so it counts as a copy"
+        for sid, each in layouts.items()
+        if each.unread and each.unread in each.copies
+    )
     recording = OpenRecording(
         files,
         selection,
@@ -392,7 +405,7 @@ def open_recording(
         conflict_kind=conflict_kind,
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=may_lack_files,
-        is_archive_incomplete=is_archive_incomplete,
+        layouts=layouts,
         is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},

@@ -8,7 +8,6 @@ collect its values, which are then grouped by the first quorum.
 `disks`      what each server would recover, as found and after the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart
 `commits`    the ranges that may be committed
-`folders`    each server's ``dataDir`` and ``dataLogDir``, and the files that are in neither
 `setup`      configurations and files that do not allow a search
 `doubts`     data that does not allow a search, or a pass
 `problem`    the scope of the model ``restart``

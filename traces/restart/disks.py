@@ -123,9 +123,11 @@ class Disk:
 
 def read_disks(recording: OpenRecording) -> dict[int, Disk]:
     """Return the disk of each member and of each other server that has files. A ``myid`` alone marks an empty one."""
-    files, histories = recording.list_final_disks(), _read_histories(recording)
-    sids = sorted({*recording.list_members(), *files})
-    files = {sid: [] for sid in recording.files.myids if not recording.is_archive_incomplete} | files
+    files, histories = (
+        {sid: each.files for sid, each in recording.layouts.items()},
+        _read_histories(recording),
+    )
+    sids = sorted({*recording.list_members(), *recording.files.disks})
     disks = {
         sid: _add_repaired(read_disk(sid, files[sid], recording, histories), recording)
         if sid in files

@@ -8,8 +8,11 @@ from itertools import combinations, product, starmap
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.recovery import LoadFaults
@@ -121,6 +124,26 @@ class TreeComparer:
                 if older.snapshot_end <= newer.last_zxid and not self._may_precede(older, newer):
                     detail = f"the znodes created up to {older.covered_or_logged_zxid:#x}"
                     yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted({older.server, newer.server})), detail)
+
+
+def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Doubt]:
+    """Yield a doubt for the copy that is furthest ahead of all disks, unless a later epoch has been established."""
+    newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
+    ends = [
+        (_find_last_zxid(files), sid, folder)
+        for sid, layout in recording.layouts.items()
+        for folder, files in layout.copies.items()
+    ]
+    zxid, sid, folder = max(ends, default=(0, 0, ""))
+    later = frozenset(disk.server for disk in disks if disk.current_epoch > get_epoch(zxid))
+    if zxid > newest and not recording.members.is_quorum(later):
+        yield Doubt(DoubtKind.LATER_COPY, (sid,), folder)
+
+
+def _find_last_zxid(files: Sequence[Source]) -> int:
+    named = max((zxid for zxid, _ in sort_by_zxid(files, "snapshot") if get_counter(zxid)), default=0)
+    segments = select_segments([log for _, log in sort_by_zxid(files, "log")], named)
+    return max((each.last for each in segments), default=named)
 
 
 def list_limitations(

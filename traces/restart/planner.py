@@ -110,7 +110,7 @@ class _Planner:
         if not choices:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
         reviving = {each.server for each in self._ensemble.replicas if each.has_discarded_write}
-        folders = (self._ensemble.settings.find_folders(sid) for doubt in unseen for sid in doubt.servers)
+        folders = (self._ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         return replace(
             plan,
             choices=tuple(

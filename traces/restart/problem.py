@@ -17,8 +17,7 @@ from zabcheck.traces.disks.next_start import find_release
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
-from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
-from zabcheck.traces.restart.folders import Settings
+from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_later_copies, list_limitations
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
 from zabcheck.traces.results.replicas import SkipReason
@@ -69,7 +68,7 @@ class StoppedEnsemble:
         """With ``first``, only the order in which these servers start first is searched. See `TreeComparer`."""
         if recording.read_errors:  # the options may name servers that only the unreadable files show
             what_if, first = WhatIf(), ()
-        self.settings, found = Settings(recording), read_disks(recording)
+        found = read_disks(recording)
         self._trees = TreeComparer(found.values(), trees)
         self.found = self._trees.mark_incomplete(found, (*what_if.wipe, *what_if.restore))
         self.replicas = self._trees.compare(found.values()).replicas
@@ -81,6 +80,7 @@ class StoppedEnsemble:
         self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
         backups = (self.disks[sid] for sid in what_if.restore)
         self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
+        self._later_copies = tuple(list_later_copies(recording, self.supplied))
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
         return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
@@ -127,7 +127,7 @@ class StoppedEnsemble:
         members, starting = self.recording.members, self.list_starting(disks)
         sids = frozenset(disk.server for disk in starting)
         started = [disk for sid, disk in disks.items() if sid not in self.down]
-        doubts = list(check_setup(self.recording, self.settings, started))
+        doubts = list(check_setup(self.recording, started))
         if outdated := [disk.server for disk in started if self._omits_operation(disk)]:
             return (*doubts, Doubt(DoubtKind.UNKNOWN_OPERATION, tuple(outdated)))
         if missing := [
@@ -161,7 +161,8 @@ class StoppedEnsemble:
         return bool(release and loads.find_unapplied(disk.snapshot_zxid, release, may_catch_up=False))
 
     def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:
-        yield from check_addresses(self.recording, self.settings)
+        yield from self._later_copies
+        yield from check_addresses(self.recording)
         yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
         members = self.recording.list_members()
         unused = [
@@ -202,7 +203,7 @@ class _Abstraction:
         self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}
         self.histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
         # With another zoo.cfg, the recorded lists still decide what was committed.
-        recorded = list_loaded_configs(recording, ensemble.settings) if recording.is_config_given else ()
+        recorded = list_loaded_configs(recording) if recording.is_config_given else ()
         self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
         originals = [disk for disk in copies if disk.kind is not DiskKind.COPIED]
         self.range_by_txn = {

@@ -14,7 +14,6 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.ingest.config_files import is_same_address, read_config_files
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG
 from zabcheck.traces.membership.config_events import decode_configuration
-from zabcheck.traces.restart.folders import find_misplaced_files, find_unread_folder
 from zabcheck.traces.results.recovery import StartFailure
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
@@ -24,8 +23,8 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.model.configuration import Configuration
     from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.ingest.settings import Settings
     from zabcheck.traces.restart.disks import Disk
-    from zabcheck.traces.restart.folders import Settings
 
 IGNORES_SUFFIXES = "up to 3.5.10"  # ``Util.getZxidFromName``
 
@@ -50,12 +49,12 @@ UNMODELED_SETTINGS = (
 )
 
 
-def check_setup(recording: OpenRecording, settings: Settings, disks: Sequence[Disk]) -> Iterator[Doubt]:
+def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Doubt]:
     """Yield the faults of the input that prevent a search, in which the operator starts the servers of ``disks``."""
     yield from (Doubt(DoubtKind.UNREADABLE, detail=error) for error in recording.read_errors)
     if version := _find_pending_version(recording, disks):
         yield Doubt(DoubtKind.PENDING_RECONFIG, detail=f"{version:#x}")
-    elif conflict := recording.membership_conflict or _find_other_server_list(recording, settings, disks):
+    elif conflict := recording.membership_conflict or _find_other_server_list(recording, disks):
         yield Doubt(DoubtKind.SERVER_LISTS, detail=conflict)
     if recording.ensemble and recording.ensemble.has_oracle:
         yield Doubt(DoubtKind.ORACLE)
@@ -63,18 +62,19 @@ def check_setup(recording: OpenRecording, settings: Settings, disks: Sequence[Di
         values = {
             disk.server: each[key]
             for disk in disks
-            for each in settings.list_for(disk.server)
+            for each in recording.files.settings.list_for(disk.server)
             if (each.get(key, default).lower() == "true") != (default == "true")
             and disk.kind is not DiskKind.MISSING
             and affects(disk)
         }
         if values:
             yield Doubt(DoubtKind.UNMODELED_SETTING, tuple(values), f"{key}={values[min(values)]}")
-    for disk in (each for each in disks if each.is_as_found):
-        if place := find_unread_folder(recording, disk, settings) or _find_ignored_file(recording, disk):
+    for disk in (each for each in disks if each.is_as_found and each.server in recording.layouts):
+        layout = recording.layouts[disk.server]
+        if place := layout.unread or _find_ignored_file(recording, disk):
             yield Doubt(DoubtKind.UNREAD_FOLDER, (disk.server,), place)
-        elif place := find_misplaced_files(recording, disk, settings):
-            yield Doubt(DoubtKind.MISPLACED_FILES, (disk.server,), place)
+        elif layout.misplaced:
+            yield Doubt(DoubtKind.MISPLACED_FILES, (disk.server,), layout.misplaced)
 
 
 def _find_ignored_file(recording: OpenRecording, disk: Disk) -> str | None:
@@ -101,9 +101,7 @@ def _find_pending_version(recording: OpenRecording, starting: Sequence[Disk]) ->
     )
 
 
-def _find_other_server_list(
-    recording: OpenRecording, settings: Settings, starting: Sequence[Disk]
-) -> str | None:
+def _find_other_server_list(recording: OpenRecording, starting: Sequence[Disk]) -> str | None:
     """Describe a configuration file or a logged reconfiguration with other members than the search assumes."""
     ensemble, files = recording.ensemble, recording.files
     if ensemble is None:
@@ -117,10 +115,8 @@ def _find_other_server_list(
         for name in files.standalone_configs:
             if not name.endswith(SAMPLE_CONFIG):
                 return f"{name} configures a standalone server"
-        others = [
-            each for each in list_loaded_configs(recording, settings) if differs(to_model_configuration(each))
-        ]
-        owners = [files.config_owners.get(config.files[-1]) for config in others]
+        others = [each for each in list_loaded_configs(recording) if differs(to_model_configuration(each))]
+        owners = [files.settings.owners.get(config.files[-1]) for config in others]
         stale = frozenset(sid for sid in owners if sid is not None)
         for config, owner in zip(others, owners, strict=True):
             # A server adopts the newer dynamic configuration from the first vote that carries it.
@@ -137,19 +133,19 @@ def _find_other_server_list(
     return None
 
 
-def list_loaded_configs(recording: OpenRecording, settings: Settings) -> list[EnsembleConfig]:
+def list_loaded_configs(recording: OpenRecording) -> list[EnsembleConfig]:
     """Return the server lists in the recording, except for those that a newer one has replaced."""
     configs = {
         PurePosixPath(each.files[-1]): each for each in read_config_files(recording.files.configurations, [])
     }
-    return [config for path, config in configs.items() if _may_be_loaded(path, configs, settings)]
+    return [
+        config for path, config in configs.items() if _may_be_loaded(path, configs, recording.files.settings)
+    ]
 
 
-def check_addresses(recording: OpenRecording, settings: Settings) -> Iterator[Doubt]:
+def check_addresses(recording: OpenRecording) -> Iterator[Doubt]:
     """Yield a doubt if two lists give a server different addresses. The search assumes that all can connect."""
-    for one, other in combinations(
-        () if recording.is_config_given else list_loaded_configs(recording, settings), 2
-    ):
+    for one, other in combinations(() if recording.is_config_given else list_loaded_configs(recording), 2):
         for sid in sorted(one.endpoints.keys() & other.endpoints.keys()):
             if not is_same_address(one.endpoints[sid], other.endpoints[sid]):
                 detail = f"{one.files[-1]} and {other.files[-1]} give server {sid} different addresses"

@@ -6,15 +6,15 @@ from collections import defaultdict
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.ingest.disk_images import DATA_FOLDER
+from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.results.plan import Operation, Step, StepKind
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.restart.disks import Disk
-    from zabcheck.traces.restart.folders import Folders
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 
@@ -58,7 +58,7 @@ class StepWriter:
         yield Step(StepKind.VERIFY, starting, znode_count=znode_count)
 
     def _require_folders(self, sid: int) -> Folders:
-        if (folders := self._ensemble.settings.find_folders(sid)) is None:
+        if (folders := self._ensemble.recording.find_folders(sid)) is None:
             raise UnknownFoldersError(sid)
         return folders
 
@@ -69,7 +69,7 @@ class StepWriter:
 
     def _list_backups(self, sids: Iterable[int]) -> Iterator[Operation]:
         for sid in sids:
-            for folder in dict.fromkeys(self._ensemble.settings.find_folders(sid) or ()):
+            for folder in dict.fromkeys(self._ensemble.recording.find_folders(sid) or ()):
                 yield Operation(sid, self.format_path(folder))
 
     def _truncate(self, disk: Disk) -> Iterator[Operation]:

@@ -126,6 +126,7 @@ class DoubtKind(StrEnum):
     CANNOT_START = "cannot start"
     UNSEEN_COMMITS = "unseen commits"
     REPLACED_HISTORY = "replaced history"
+    LATER_COPY = "later copy"
     EARLIER_LOSS = "earlier loss"
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"

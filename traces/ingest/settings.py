@@ -1,0 +1,67 @@
+"""Reads the settings of a recording's zoo.cfg files, and finds those of each server."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.config.java_properties import parse_properties
+from zabcheck.formats.streams.source import read_whole
+from zabcheck.input_limits import CONFIG_FILE_SIZE
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+
+DATA_FOLDER = "version-2"
+
+
+class Folders(NamedTuple):
+    """A server's ``dataDir``, and its ``dataLogDir``, which defaults to the former."""
+
+    data: PurePosixPath
+    logs: PurePosixPath
+
+    def locate(self, name: str) -> PurePosixPath:
+        """Return the ``version-2`` in which the server reads the file with this name."""
+        return (self.logs if name.startswith("log.") else self.data) / DATA_FOLDER
+
+
+def read_settings(source: Source) -> dict[str, str]:
+    properties = parse_properties(read_whole(source, CONFIG_FILE_SIZE).decode("latin-1"), source.name)
+    return {key: line.trimmed for key, line in properties.items()}
+
+
+@dataclass(frozen=True)
+class Settings:
+    """The zoo.cfg files of a recording."""
+
+    by_path: dict[str, dict[str, str]] = field(default_factory=dict)
+    # By path, the server in whose folder a zoo.cfg or a dynamic file is.
+    owners: dict[str, int] = field(default_factory=dict)
+
+    def _select(self, sid: int | None) -> list[dict[str, str]]:
+        return [each for path, each in self.by_path.items() if self.owners.get(path) == sid]
+
+    def list_for(self, sid: int) -> Sequence[Mapping[str, str]]:
+        """Return the settings in the server's own folder, else those in no server's folder, else all."""
+        return self._select(sid) or self._select(None) or list(self.by_path.values())
+
+    def list_folders(self, sid: int) -> list[Folders]:
+        """Return the folders in each of the settings that may be the server's."""
+        return [
+            Folders(PurePosixPath(each["dataDir"]), PurePosixPath(each.get("dataLogDir", each["dataDir"])))
+            for each in self.list_for(sid)
+            if "dataDir" in each
+        ]
+
+    def find_folders(self, sid: int, *, shares_hosts: bool) -> Folders | None:
+        """Return the server's folders, unless its settings disagree, or may be only those of another server."""
+        if len({*(found := self.list_folders(sid))}) != 1:
+            return None
+        is_shared = (len(found) > 1 or self._select(None)) and not (
+            shares_hosts and found[0].data.is_absolute()
+        )
+        return found[0] if self._select(sid) or is_shared else None
