@@ -71,7 +71,7 @@ MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
 # The preset whose initial state is read from a recording.
 RESTART = "restart"
 # Its options besides the bounds.
-RESTART_INPUTS = ("recording", "quorum", "down", "wipe", "restore", "repair", "first")
+RESTART_INPUTS = ("recording", "quorum", "down", "wipe", "restore", "repair", "first", "jars", "jvm_flags")
 
 # Models that can be checked and replayed by name, but are not listed, by module. One is a part of a compositional
 # check, and the other has no default scope.

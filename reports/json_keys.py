@@ -194,6 +194,7 @@ LOAD_FAULTS: Keys = (
     "wrong_acl",
     "low_cversion",
     "unapplied",
+    "unexplained",
     "failed_at",
     "known_bugs",
 )
@@ -246,6 +247,7 @@ RESTART: Keys = (
     JsonKey("orders", START_ORDER),
     JsonKey("limitations", DOUBT),
     "notes",
+    "build",
 )
 
 # traces/results/plan.py

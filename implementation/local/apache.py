@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 __all__ = [
     "DEBIAN_JAR_DIR",
     "EXTRA_SETTINGS",
+    "JAVA_EXCEPTION",
     "LOG4J_PROPERTIES",
     "MAIN_CLASS_ENTRY",
     "ApacheEnsemble",
@@ -31,6 +32,7 @@ __all__ = [
     "ensemble_of",
     "find_installed_jar_dir",
     "prepare_server_command",
+    "require_java",
     "write_logging_config",
 ]
 
@@ -119,6 +121,14 @@ def find_installed_jar_dir() -> Path:
     return DEBIAN_JAR_DIR
 
 
+def require_java() -> None:
+    if shutil.which("java") is None:
+        raise UsageError(
+            "Apache ZooKeeper requires java, which is not on the PATH",
+            hint="run `apt-get install default-jre-headless`",
+        )
+
+
 def describe_missing_class(output: str) -> str:
     """Name the first class that a JVM could not find, given its output or log; empty if there is none."""
     missing = re.search(r"NoClassDefFoundError: ([\w/$]+)$", output, re.MULTILINE)
@@ -134,11 +144,7 @@ class ApacheEnsemble(LocalEnsemble):
 
     def __init__(self, layout: EnsembleLayout, jars: Path) -> None:
         self.release = detect_release(jars)
-        if shutil.which("java") is None:
-            raise UsageError(
-                "Apache ZooKeeper requires java, which is not on the PATH",
-                hint="run `apt-get install default-jre-headless`",
-            )
+        require_java()
         self._classpath = build_classpath(jars)
         super().__init__(replace(layout, settings=(*layout.settings, *EXTRA_SETTINGS)))
 

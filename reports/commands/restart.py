@@ -106,7 +106,9 @@ def _describe_headline(result: RestartCheck) -> str:
 
 
 def _list_causes(restart: RestartResult) -> Iterator[Field]:
-    """Yield the damage and the transactions at risk, which precede the plan."""
+    """Yield the build, the damage and the transactions at risk, which precede the plan."""
+    if restart.build:
+        yield Field("Loaded by", restart.build)
     servers_by_damage: dict[str, list[int]] = defaultdict(list)
     for disk in restart.disks:
         if disk.reason and disk.kind is not DiskKind.REPAIRED:

@@ -34,6 +34,7 @@ def describe_faults(faults: LoadFaults) -> str:
         "give {} a wrong ACL": faults.wrong_acl,
         "lower the cversion of {}": () if faults.unlisted else faults.low_cversion,
         "omit the changes to {}": faults.unapplied,
+        "load {} wrongly": faults.unexplained,
     }
     return ", and ".join(text.format(format_paths(paths)) for text, paths in templates.items() if paths)
 

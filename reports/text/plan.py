@@ -125,7 +125,11 @@ def describe_loss(loss: Loss) -> str:
     parts = []
     paths = format_paths(loss.paths, loss.path_count)
     if loss.is_other_history:
-        parts.append(f"the writes of another history to {paths or 'no znode'}")
+        parts.append(
+            f"the writes of another history to {paths}"
+            if paths
+            else "no znode, but keeps any that another history has deleted or discarded"
+        )
     elif loss.ranges:
         count = format_count(sum(each.count for each in loss.ranges), "transaction")
         holders = format_servers(sorted({sid for each in loss.ranges for sid in each.holders}))

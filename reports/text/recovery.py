@@ -85,7 +85,7 @@ def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
             )
     if (
         outcome.advice
-        and outcome.advice.kind is AdviceKind.RESYNC_FROM_LEADER
+        and outcome.advice.kind in (AdviceKind.RESYNC_FROM_LEADER, AdviceKind.RESYNC_AFTER_FAILOVER)
         and any(each.faults or each.damage for each in outcome.recoveries)
     ):
         yield (

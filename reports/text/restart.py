@@ -86,8 +86,8 @@ _DOUBTS = {
     DoubtKind.LATER_COPY: (
         "{detail} has later transactions than every disk, and no server reads it",
         (
-            "to keep them, copy its snapshots, logs and epoch files into one new folder, and run `zabcheck check "
-            "restart` with --restore N=DIR for {servers}; to give them up, leave it out of the recording"
+            "to keep them, put the snapshots, logs and epoch files of that copy into one new folder, and pass it to "
+            "`zabcheck check restart` with --restore N=DIR for {servers}; to give them up, leave the copy out"
         ),
     ),
     DoubtKind.EARLIER_LOSS: ("the recording shows lost commits, and a start may drop their last copy", ""),
@@ -102,6 +102,8 @@ _MISSING_LOGS = (
     "the transaction logs of {servers} are missing, and a snapshot lacks the last writes",
     "find that dataLogDir{log_dirs}, perhaps an unmounted volume, and copy again",
 )
+# Replaces the remedy if a real build has found a fault that no prediction explains.
+_OTHER_BUILD = "check again with the build and the JVM flags that wrote the disks"
 _DISK_STATES = {
     DiskKind.INTACT: "",
     DiskKind.EMPTY: "empty",
@@ -133,6 +135,8 @@ def _fill_doubts(
 ) -> Iterator[str]:
     def fill(doubt: Doubt) -> str:
         own = [disk for disk in disks if disk.server in doubt.servers]
+        if part and any(disk.faults.unexplained or disk.failure is StartFailure.REJECTED for disk in own):
+            return _OTHER_BUILD
         lacks_logs = doubt.kind is DoubtKind.UNSEEN_COMMITS and sum(d.lacks_logs for d in own) == len(
             doubt.servers
         )
@@ -236,6 +240,6 @@ def list_search_assumptions(result: RestartResult, scope: Mapping[str, Any]) -> 
     if not any(scope.get(name) for name in ("crashes", "partitions", "timeouts", "write_failures")):
         yield "no fault occurs"
     if scope["release"] != "fixed":
-        yield "the build has no backports"
+        yield f"the protocol is that of {scope['release']}" if result.build else "the build has no backports"
     if result.needs_empty_voter:
         yield "empty servers vote (db.autocreate=true)"

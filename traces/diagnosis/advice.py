@@ -26,7 +26,12 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.plan import RecoveryPlan
 
 # The steps that start a server on its existing configuration.
-STARTS = (AdviceKind.START_PEER, AdviceKind.MOVE_FILES_ASIDE, AdviceKind.RESYNC_FROM_LEADER)
+STARTS = (
+    AdviceKind.START_PEER,
+    AdviceKind.MOVE_FILES_ASIDE,
+    AdviceKind.RESYNC_FROM_LEADER,
+    AdviceKind.RESYNC_AFTER_FAILOVER,
+)
 # A plan includes these.
 PLANNED = (
     *STARTS,
@@ -170,7 +175,10 @@ def _preserve_both_histories(outcome: Outcome) -> Advice | None:
 
 
 def _reset_server(facts: RecoveryFacts) -> Advice | None:
-    return facts.reset and Advice(AdviceKind.RESYNC_FROM_LEADER, facts.reset.server, facts.reset.healthy)
+    if (reset := facts.reset) is None or (reset.is_leader and facts.pending):
+        return None
+    kind = AdviceKind.RESYNC_AFTER_FAILOVER if reset.is_leader else AdviceKind.RESYNC_FROM_LEADER
+    return Advice(kind, reset.server, reset.healthy)
 
 
 def _preserve_damaged_files(outcome: Outcome) -> Advice | None:

@@ -8,27 +8,28 @@ from itertools import chain, pairwise
 from operator import or_
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.disk import native
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES
 from zabcheck.traces.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
+from zabcheck.traces.disks.own_tree import TreeInput, build_trees
+from zabcheck.traces.disks.real_loads import LOAD_SETTINGS, LoadRequest, compare_load
 from zabcheck.traces.disks.record_types import list_unapplied_paths
 from zabcheck.traces.disks.replay_plan import find_segments
-from zabcheck.traces.disks.replica_rebuild import load_snapshot, rebuild_tree
-from zabcheck.traces.disks.tree_diff import diff_trees
+from zabcheck.traces.disks.replica_rebuild import starts_at_empty_tree
+from zabcheck.traces.disks.tree_diff import list_different_paths
 from zabcheck.traces.readers.disks.data_dir import scan_snapshot, sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
-from zabcheck.traces.readers.disks.native_tree import NativeTree
-from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
-from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.readers.disks.replica_tree import AclTable
 from zabcheck.traces.results.recovery import LoadFaults
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.loader import Loader
+    from zabcheck.traces.disks.real_loads import RealBuild, RealLoad
+    from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.data_dir import SnapshotScan
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
@@ -55,6 +56,7 @@ class DirectoryLoads:
             [log for _, log in sort_by_zxid(each, "log")] for each in (files, *peers)
         )
         self._scans, self._redact = recording.snapshot_scans, recording.redact_znode_path
+        self._recording = recording
         self._replays: dict[int, Replay | None] = {}
         self.find_unapplied = cache(self._find_unapplied)
 
@@ -115,7 +117,7 @@ class DirectoryLoads:
             for logs in self._peer_logs if may_catch_up else ():
                 yield from select_segments(logs, own[-1].last if own else zxid)
 
-        paths = {*list_unapplied_paths(list_segments(), release)}
+        paths = {*list_unapplied_paths(list_segments, release)}
         return LoadFaults(unapplied=tuple(sorted(paths))).map_paths(self._redact)
 
     def find_stored_faults(self, zxids: Sequence[int], is_complete_from: Callable[[int], bool]) -> LoadFaults:
@@ -179,25 +181,64 @@ class DirectoryLoads:
         lost = orphans - replay.build_ideal_acls().keys() if replay.covers_snapshot else ()
         return LoadFaults(unlisted=tuple(sorted(lost))).map_paths(self._redact)
 
-    def have_same_tree(self, one: int, other: int) -> bool:
-        """Return whether ideal replays on two snapshots end in the same tree, which a SNAP between them may prevent."""
+    def find_stored_omissions(self, older: int, newest: int, release: str) -> LoadFaults:
+        """Return the changes after one snapshot that a release omits, if a later snapshot lacks them too."""
+        if omitted := {*list_unapplied_paths(partial(select_segments, self._logs, older, newest), release)}:
+            omitted &= self.compare_snapshots(older, newest) or set()
+        return LoadFaults(unapplied=tuple(sorted(omitted))).map_paths(self._redact)
+
+    def compare_snapshots(self, *zxids: int) -> set[str] | None:
+        """Return the znodes in which ideal replays on two snapshots differ, or ``None`` if a file is unreadable."""
         with suppress(UnreadableError):
-            if native.IS_AVAILABLE:
-                with suppress(native.UnusualInputError):
-                    return self._compare_trees((one, other), NativeTree)
-            return self._compare_trees((one, other), ReplicaTree)
-        return False
+            one, other = build_trees(
+                *(TreeInput(self._find(zxid), self._select_with_diff(zxid)) for zxid in zxids)
+            )
+            return {*list_different_paths(one.tree.packed, other.tree.packed)}
+        return None
 
-    def _compare_trees(self, zxids: Sequence[int], tree_class: type[ReplicaTree | NativeTree]) -> bool:
-        def report(_: int) -> None:
-            report_progress("comparing the trees of two snapshots")
+    def predict_alone(self, zxid: int, loader: Loader | None) -> LoadFaults:
+        """Return the faults of the replay before a leader adds or truncates anything."""
+        if not (loader and self._is_suspect(zxid)):
+            return LoadFaults()
+        return self._read_until(zxid, None).predict(loader).map_paths(self._redact)
 
-        def build(zxid: int) -> Mapping[str, bytes]:
-            snapshot = load_snapshot(zxid, self._find(zxid), tree_class(acl_table), {}, report)
-            return rebuild_tree(0, snapshot, None, self._select_with_diff(zxid), report).tree.packed
+    @property
+    def needs_snapshot(self) -> bool:
+        return bool(self._logs) and not starts_at_empty_tree(self._logs[0], AclTable())
 
-        acl_table = AclTable()
-        return not diff_trees(dict(enumerate(map(build, zxids))), report).difference_count
+    def load_with(self, build: RealBuild, server: int, directory: DataDirectory) -> RealLoad:
+        """Let a build load those of the files that ``directory`` has, with the settings of ``server``."""
+        recording, newest = self._recording, directory.newest_valid_snapshot
+        names = {*(each.name for each in directory.snapshots), *(each.name for each in directory.logs)}
+        logs = [log for log in self._logs if log.basename in names]
+        start = newest.event.zxid if newest else 0
+        snapshot = self._find(start) if newest else None
+        own = recording.files.settings.list_for(server)
+        request = LoadRequest(
+            (*(source for _, source in self._snapshots if source.basename in names), *logs),
+            tuple((key, each[key]) for each in own[:1] for key in LOAD_SETTINGS if key in each),
+            is_intact=all(
+                each.event.fault in (None, "unfinished")
+                for each in directory.snapshots
+                if each.event.zxid > start
+            ),
+            may_have_ttl=all(sid & 0xFF != 0xFF for sid in recording.members.sids),
+            lacks_acl=bool(snapshot and self._scan(snapshot).lacks_acl),
+            server=server,
+        )
+        if request not in build.results:
+            expected = TreeInput(snapshot, list(_skip_repeats(select_segments(logs, start))))
+            build.results[request] = compare_load(build, request, expected, self._select_with_diff)
+        return build.results[request]
+
+
+def _skip_repeats(segments: Iterable[LogSegment]) -> Iterator[LogSegment]:
+    """Yield each transaction once, although a log may repeat some."""
+    highest = 0
+    for each in segments:
+        if each.last > highest:
+            yield each._replace(first=max(each.first, highest + 1))
+            highest = each.last
 
 
 def _find_end(runs: Iterable[LogRun], zxid: int) -> int:

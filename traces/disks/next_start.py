@@ -14,12 +14,15 @@ from operator import or_
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.formats.data_tree import get_parent_path
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.zookeeper.catalog.versions import (
     FIXED,
     MASTER,
     NUMBERED_RELEASES,
     is_in_ranges,
     resolve_release,
+    version_key,
 )
 from zabcheck.traces.disks.loader import get_loader
 from zabcheck.traces.disks.recovery import fail_at_log, is_logged_since, predict_recovery
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from zabcheck.traces.disks.directory_loads import DirectoryLoads
+    from zabcheck.traces.disks.real_loads import RealBuild
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
@@ -70,11 +74,13 @@ def predict_next_start(
     loads: DirectoryLoads | None,
     *,
     is_changed: bool = False,
+    is_stopped: bool = False,
+    real_build: RealBuild | None = None,
 ) -> Recovery:
     """Return the prediction for the server's build, with its repair and the damage of earlier starts.
 
     A failure to load in the server's log outranks a prediction that does not explain it, unless the directory
-    ``is_changed`` since.
+    ``is_changed`` since. So does the load by a ``real_build``. A server that ``is_stopped`` has only its files.
     """
     directory, history = directory.without_stray_snapshots(), histories.get(server)
     own = find_release(history)
@@ -85,7 +91,7 @@ def predict_next_start(
         return _Build(server, members, release, loads, reads_acls=release in backported or None in backported)
 
     given = members.release if members.is_release_given or members.release == FIXED else None
-    build, last_build = choose_build(given or own), choose_build(own or given)
+    build, last_build = replace(choose_build(given or own), real=real_build), choose_build(own or given)
     recovery = build.predict(directory)
     error = (
         find_load_failure(history)
@@ -95,7 +101,7 @@ def predict_next_start(
     if error and recovery.starts and last_build.predict(directory).starts:
         reason = f"version-2: the last start failed with: {error}"
         recovery = Recovery(server, snapshot=recovery.snapshot, failure=StartFailure.LOGGED, reason=reason)
-    damage = _find_damage(directory, None if is_changed else history, last_build)
+    damage = _find_damage(directory, None if is_changed else history, last_build, is_stopped=is_stopped)
     return replace(_add_repair(recovery, directory, build), damage=damage)
 
 
@@ -106,6 +112,21 @@ def find_release(history: ServerHistory | None) -> str | None:
         with suppress(UsageError):
             return resolve_release(name)[0]
     return None
+
+
+def list_releases(members: RecordedEnsemble, histories: Mapping[int, ServerHistory]) -> list[str]:
+    """Return the releases that the voters last ran, oldest first, unless another one replaces them."""
+    if members.is_release_given or members.release == FIXED:
+        return []
+    return sorted(
+        {*filter(None, (find_release(histories.get(sid)) for sid in members.voters))}, key=version_key
+    )
+
+
+def adopt_release(members: RecordedEnsemble, histories: Mapping[int, ServerHistory]) -> RecordedEnsemble:
+    """Return the ensemble with the newest of `list_releases`, because the model has one release for all servers."""
+    releases = list_releases(members, histories)
+    return replace(members, release=releases[-1], is_release_assumed=False) if releases else members
 
 
 def _has_failed_on_acl(history: ServerHistory) -> bool:
@@ -128,10 +149,52 @@ class _Build:
     release: str | None  # ``None`` if the server's own is unknown
     loads: DirectoryLoads | None
     reads_acls: bool  # even if its release does not
+    real: RealBuild | None = None
 
     def predict(self, directory: DataDirectory) -> Recovery:
-        """Return `predict_recovery` with the faults of the replay. An unknown release has those of all releases."""
-        recovery, snapshot = self._predict_from_files(directory), directory.newest_valid_snapshot
+        """Return the prediction, except where the real build contradicts it."""
+        predicted = self._add_faults(self._predict_from_files(directory), directory)
+        if not (self.real and self.loads and self.release):
+            return predicted
+        lenient = predict_recovery(self.server, directory, self.release, is_lenient=True)
+        # Without readable files, there is no tree with which to compare that of the build.
+        if not (lenient.starts and (lenient.snapshot or (directory.logs and not self.loads.needs_snapshot))):
+            return predicted
+        load = self.loads.load_with(self.real, self.server, directory)
+        if load.error or load.zxid != lenient.zxid:
+            # The error names no file. A repair tries it without an empty last log, or else an older snapshot.
+            empty = next((log.name for log in directory.logs[-1:] if log.damage and not log.runs), None)
+            problem = (
+                f"fails with {load.error}"
+                if load.error
+                else f"loads it up to {load.zxid:#x}, not {lenient.zxid}"
+            )
+            failure, reason = (
+                StartFailure.LOG if empty else StartFailure.REJECTED,
+                f"version-2: the build {problem}",
+            )
+            failed = replace(
+                lenient, zxid=None, failure=failure, file=empty or lenient.snapshot, reason=reason
+            )
+            return failed if predicted.starts else predicted
+        # The faults that need a leader's DIFF or TRUNC remain predictions.
+        faults, snapshot = self._add_faults(lenient, directory).faults, directory.newest_valid_snapshot
+        if faults and snapshot and load.is_complete:
+            own = self.loads.predict_alone(
+                snapshot.event.zxid, get_loader(self.release, reads_acls=self.reads_acls)
+            )
+            faults = faults.without({*own.paths, *faults.unapplied} - load.wrong_paths)
+            faults = replace(faults, failed_at=None) if own.failed_at else faults
+            faults |= self.loads.find_unapplied(load.zxid, self.release, may_catch_up=True)
+        others = load.wrong_paths.difference(faults.paths, map(get_parent_path, faults.paths))
+        # After a gap in the log, no tree is right.
+        return _with_faults(
+            lenient, replace(faults, unexplained=() if lenient.resumes_at else tuple(sorted(others)))
+        )
+
+    def _add_faults(self, recovery: Recovery, directory: DataDirectory) -> Recovery:
+        """Return the recovery with the faults of the replay. An unknown release has those of all releases."""
+        snapshot = directory.newest_valid_snapshot
         if not (recovery.starts and snapshot and self.loads):
             return recovery
         oldest = WRITES_DIGESTS if snapshot.event.digest is not None else "since 3.4.0"
@@ -147,20 +210,8 @@ class _Build:
             results[loaders[self.release]] |= self.loads.find_unapplied(
                 snapshot.event.zxid, self.release, may_catch_up=True
             )
-        if not (faults := reduce(or_, results.values())):
-            return recovery
         affected = () if self.release else tuple(each for each in releases if results[loaders[each]])
-        recovery = replace(recovery, faults=faults, faulty_releases=affected)
-        if faults.failed_at:
-            reason = f"{snapshot.name}: replay needs an ACL that the snapshot lacks"
-            recovery = replace(
-                recovery, zxid=None, failure=StartFailure.ACL, file=snapshot.name, reason=reason
-            )
-            return replace(recovery, is_certain=all(each.failed_at for each in results.values()))
-        if recovery.reason:
-            return recovery
-        reason = f"{snapshot.name}: replay builds a wrong tree"
-        return replace(recovery, file=snapshot.name, reason=reason, is_certain=all(results.values()))
+        return _with_faults(replace(recovery, faulty_releases=affected), *results.values())
 
     def _predict_from_files(self, directory: DataDirectory) -> Recovery:
         members, release = self.members, self.release or self.members.release
@@ -172,7 +223,27 @@ class _Build:
         return replace(recovery, is_certain=recovery.is_certain and is_certain)
 
 
-def _find_damage(directory: DataDirectory, history: ServerHistory | None, build: _Build) -> LoadFaults:
+def _with_faults(recovery: Recovery, *possible: LoadFaults) -> Recovery:
+    """Return the recovery with the faults of each build that the server may run."""
+    name, faults = recovery.snapshot, reduce(or_, possible)
+    recovery = replace(recovery, faults=faults)
+    if faults.failed_at:
+        reason = f"{name}: replay needs an ACL that the snapshot lacks"
+        recovery = replace(recovery, zxid=None, failure=StartFailure.ACL, file=name, reason=reason)
+        return replace(recovery, is_certain=all(each.failed_at for each in possible))
+    if recovery.reason or not faults:
+        return recovery
+    return replace(
+        recovery,
+        file=name,
+        reason=f"{name or 'version-2'}: replay builds a wrong tree",
+        is_certain=all(possible),
+    )
+
+
+def _find_damage(
+    directory: DataDirectory, history: ServerHistory | None, build: _Build, *, is_stopped: bool
+) -> LoadFaults:
     """Return the znodes that an earlier replay has damaged, as a later snapshot or the running process has them."""
     zxids = sorted({int(each.event.zxid) for each in directory.snapshots if each.event.valid})
     if not (zxids and (loads := build.loads)):
@@ -182,8 +253,15 @@ def _find_damage(directory: DataDirectory, history: ServerHistory | None, build:
         damage |= loads.find_snap_losses(history.disk.received_zxid, zxids)
     if history and build.release and _is_serving_from(history, zxids[-1]):
         damage |= replace(loads.predict(zxids[-1], get_loader(build.release)), failed_at=None)
-    if history and history.is_serving and (running := find_release(history)):
+    if history and history.is_serving and not is_stopped and (running := find_release(history)):
         damage |= loads.find_unapplied(zxids[-1], running, may_catch_up=False)
+    # A rollback needs an election, so an ensemble with one epoch on its disks does not pay for the search.
+    epoch = max(
+        get_epoch(each) for each in (zxids[-1], *(run[1] for log in directory.logs for run in log.runs))
+    )
+    older = next((each for each in zxids[:-1] if is_logged_since(directory, each)), None)
+    if build.release and older is not None and max(get_epoch(older), 1) < epoch:
+        damage |= loads.find_stored_omissions(older, zxids[-1], build.release)
     return damage
 
 
@@ -217,7 +295,7 @@ def _add_repair(recovery: Recovery, directory: DataDirectory, build: _Build) -> 
         and newest
         and older
         and older is not newest
-        and not build.loads.have_same_tree(newest.event.zxid, older.event.zxid)
+        and build.loads.compare_snapshots(newest.event.zxid, older.event.zxid) != set()
     ):
         return recovery
     return replace(recovery, repair=tuple(removed), repaired_zxid=zxid)
@@ -228,7 +306,7 @@ def _list_dispensable_files(recovery: Recovery, directory: DataDirectory) -> lis
     if recovery.failure is StartFailure.NO_SNAPSHOT or recovery.lacks_transactions or recovery.file is None:
         return []
     if recovery.failure is not StartFailure.LOG:
-        return [recovery.file]
+        return [] if recovery.faults.unapplied else [recovery.file]
     logs = directory.logs
     index = [log.name for log in logs].index(recovery.file)
     later = [log for log in logs[index:] if not (log.damage and log.damage.fault in ("empty", "blank"))]

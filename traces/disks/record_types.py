@@ -16,7 +16,7 @@ from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segm
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.traces.readers.disks.log_index import LogSegment
 
@@ -30,8 +30,8 @@ RELEASES_BY_TYPE = {
 }
 
 
-def list_unapplied_paths(segments: Iterable[LogSegment], release: str) -> Iterator[str]:
-    """Yield the znodes whose changes the release omits. ``segments`` is not read if the release knows all types."""
+def list_unapplied_paths(select: Callable[[], Iterable[LogSegment]], release: str) -> Iterator[str]:
+    """Yield the znodes whose changes the release omits. ``select`` is not called if the release knows all types."""
     alone, in_multi = (
         {
             code
@@ -43,7 +43,7 @@ def list_unapplied_paths(segments: Iterable[LogSegment], release: str) -> Iterat
         for column in (0, 1)
     )
     with suppress(UnreadableError):  # the prediction for the log's damage has precedence
-        for zxid, payload in read_segments(segments if in_multi else ()):
+        for zxid, payload in read_segments(select() if in_multi else ()):
             if zxid % PROGRESS_INTERVAL == 0:
                 report_progress("checking the types of the transactions")
             outer, *inner = list_txn_types(payload)

@@ -32,15 +32,23 @@ READS_UPDATE_MARKER = "3.4.6-3.4.14"  # ZOOKEEPER-1653
 READS_PENDING_EPOCH = "3.5.10, 3.6.3-3.6.4, since 3.7.1"  # ZOOKEEPER-4269
 DELETES_EMPTY_LAST_LOG = "since 3.9.3"  # ZOOKEEPER-2332
 REJECTS_GAP = "since 3.9.4"  # ZOOKEEPER-4925
+# Stands for a build that has loaded files at which other builds stop.
+LENIENT = "lenient"
 # Tests of the rollover start each epoch near its end, with zookeeper.testingonly.initialZxid.
 MIN_TEST_COUNTER = 2**31
 
 
-def predict_recovery(server: int, directory: DataDirectory, release: str) -> Recovery:
-    """Return whether a server of this release starts, at which zxid and from which snapshot, or else why not."""
-    recovery, snapshot = _load_snapshot(server, directory, release)
+def predict_recovery(
+    server: int, directory: DataDirectory, release: str, *, is_lenient: bool = False
+) -> Recovery:
+    """Return whether a server of this release starts, at which zxid and from which snapshot, or else why not.
+
+    With ``is_lenient``, the server accepts the snapshots and logs if any release does.
+    """
+    loader = LENIENT if is_lenient else release
+    recovery, snapshot = _load_snapshot(server, directory, loader)
     if recovery.starts:
-        recovery = _replay_logs(recovery, directory, snapshot.event.zxid if snapshot else 0, release)
+        recovery = _replay_logs(recovery, directory, snapshot.event.zxid if snapshot else 0, loader)
     if recovery.zxid is not None and (fault := _check_epochs(directory, recovery.zxid, release)):
         failed = Recovery(server, None, recovery.snapshot, last_readable=recovery.zxid)
         recovery = _fail(failed, StartFailure.EPOCH_FILE, fault.partition(": ")[0], fault)
@@ -166,6 +174,8 @@ def _find_lost_end(recovery: Recovery, directory: DataDirectory, zxid: int) -> R
 
 def _is_among(release: str, ranges: str) -> bool:
     """Return whether a release is in the ranges. Release ``fixed`` counts as the newest one."""
+    if release == LENIENT:
+        return ranges != REJECTS_GAP
     return is_in_ranges(MASTER if release == FIXED else release, ranges)
 
 

@@ -9,23 +9,24 @@ Servers that have different records with one zxid have no common zxid, and their
 A tree starts from the snapshot that ZooKeeper loads. If that is ahead of all logs, as in a copy of a running server, an
 older one takes its place, and the others' records fill a gap in the log. Such a tree never counts as agreeing.
 
-This check reads the files itself rather than events, which do not carry znodes. It uses the trees of the C
-extension, and starts again with those in Python if it meets input that the extension leaves to them.
+This check reads the files itself rather than events, which do not carry znodes.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.problem import StopSearch
-from zabcheck.formats.disk import epoch_files, native
+from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import group_by_history
+from zabcheck.traces.disks.own_tree import with_fastest_tree
 from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
@@ -39,7 +40,8 @@ from zabcheck.traces.disks.replica_rebuild import (
     rebuild_tree,
     starts_at_empty_tree,
 )
-from zabcheck.traces.disks.tree_diff import diff_trees, find_incomplete_servers
+from zabcheck.traces.disks.tree_diff import diff_trees
+from zabcheck.traces.disks.wrong_replicas import find_incomplete_servers
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
@@ -77,10 +79,7 @@ def compare_replicas(disks: Mapping[int, Sequence[Source]]) -> ReplicaComparison
     At a limit, the comparison is unfinished.
     """
     try:
-        if native.IS_AVAILABLE:
-            with suppress(native.UnusualInputError):
-                return _compare_histories(disks, NativeTree)
-        return _compare_histories(disks, ReplicaTree)
+        return with_fastest_tree(partial(_compare_histories, disks))
     except StopSearch as stop:
         return ReplicaComparison(unfinished=stop.reason)
 
@@ -333,16 +332,16 @@ class _Comparator:
         packed = {tree.server: tree.tree.packed for tree in trees}
         self.trees |= packed
         diff = diff_trees(packed, _make_reporter(report_progress, "comparing the trees", "znodes"))
-        incomplete = find_incomplete_servers(packed, diff)
+        history = History(zxid, self._epoch_links)
+        incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server))
         # A transaction's digest describes its leader's tree, so it accuses nobody if that may be an incomplete one.
         self._mismatches += [
             tree.mismatch
             for tree in trees
             if tree.mismatch
-            and (tree.snapshot_mismatch or not incomplete)
+            and (tree.snapshot_mismatch or not incomplete or tree.server in incomplete)
             and (tree.snapshot_mismatch or tree.server in diff.odd_servers or not tree.follows_root_write)
         ]
-        history = History(zxid, self._epoch_links)
         return ReplicaComparison(
             Hex(zxid),
             tuple(self._summarize_tree(tree, history) for tree in trees),
@@ -361,6 +360,7 @@ class _Comparator:
             rebuilt.verified_digests,
             has_discarded_tail=last_zxid not in history,
             has_discarded_write=rebuilt.snapshot_start in history and rebuilt.snapshot_end not in history,
+            had_more_than_leader=rebuilt.digest_excess >= 1 << 32,  # a digest is a sum of CRC-32 values
             verified_snapshot=Hex(rebuilt.snapshot_start)
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,

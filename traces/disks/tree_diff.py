@@ -5,9 +5,10 @@ from __future__ import annotations
 import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE, get_parent_path
+from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
 from zabcheck.traces.readers.disks.native_tree import NativeNodes
 from zabcheck.traces.readers.disks.replica_tree import PROGRESS_INTERVAL, unpack_node
+from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import PathDifference
 
 if TYPE_CHECKING:
@@ -66,31 +67,15 @@ def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int],
     )
 
 
-def find_incomplete_servers(trees: Mapping[int, Mapping[str, bytes]], diff: TreeDiff) -> tuple[int, ...]:
-    """Return the servers that have lost znodes, if the trees differ in nothing else and another tree has them all.
-
-    More znodes do not make a tree right, since it may keep a discarded create or have missed a delete. So a server
-    counts only if its own copy of each parent names the create of a missing child as the last change to its children.
-    """
-    servers = sorted({sid for each in diff.differences for sid in each.missing_on})
-    whole = next((tree for sid, tree in trees.items() if sid not in servers), None)
-    if (
-        whole is None
-        or diff.difference_count > len(diff.differences)
-        or any(d.fields for d in diff.differences)
-    ):
-        return ()
-    for sid in servers:
-        is_proven: dict[str, bool] = {}
-        for path in (each.path for each in diff.differences if sid in each.missing_on):
-            if packed := trees[sid].get(parent := get_parent_path(path)):
-                child = unpack_node(whole[path]).stat
-                # Before ZOOKEEPER-3145, the end of a session may leave no pzxid.
-                is_last = unpack_node(packed).stat.pzxid == child.czxid and not child.ephemeral_owner
-                is_proven[parent] = is_proven.get(parent, False) or is_last
-        if not all(is_proven.values()):
-            return ()
-    return tuple(servers)
+def list_different_paths(
+    one: Mapping[str, bytes], other: Mapping[str, bytes], *, with_pzxid: bool = False
+) -> Iterator[str]:
+    """Yield all znodes in which two trees differ."""
+    for path in _find_unequal_entries([one, other], lambda _: report_progress("comparing two trees")):
+        if _extract_fields(path, one.get(path)) != _extract_fields(path, other.get(path)) or (
+            with_pzxid and unpack_node(one[path]).stat.pzxid != unpack_node(other[path]).stat.pzxid
+        ):
+            yield path
 
 
 def _find_unequal_entries(trees: list[Mapping[str, bytes]], report: Callable[[int], None]) -> Iterator[str]:

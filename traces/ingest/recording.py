@@ -60,6 +60,7 @@ from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, itf
 from zabcheck.traces.readers.disks import data_dir
 from zabcheck.traces.readers.disks.record_runs import merge_disks
+from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_before
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
@@ -479,8 +480,9 @@ def _resolve_release(
 
 
 def _detect_release(files: DiscoveredFiles) -> str | None:
-    """Return the newest ZooKeeper release named in the logs, if any."""
-    versions = set()
+    """Guess the result of `adopt_release` without reading the logs. A wrong guess costs a second pass."""
+    reports = read_server_reports(files.server_reports)
+    versions = {each.release for each in (reports.reports if reports else ()) if each.release}
     for source in chain.from_iterable(
         s for rotation_groups in files.logs.values() for s in rotation_groups.values()
     ):

@@ -5,7 +5,7 @@ running servers have settled, a step stores the leader and the harm in the model
 collect its values, which are then grouped by the first quorum.
 
 ===========  ==============================================================================
-`disks`      what each server would recover, as found and after the what-if options
+`disks`      the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart
 `commits`    the ranges that may be committed
 `setup`      configurations and files that do not allow a search

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from zabcheck.model.quorums import QuorumVerifier
-    from zabcheck.traces.restart.disks import Disk
+    from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.ranges import Span
 
 

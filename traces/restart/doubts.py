@@ -9,11 +9,11 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
-from zabcheck.traces.restart.disks import FINGERPRINT_SIZE
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
@@ -24,8 +24,8 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.model.quorums import QuorumVerifier
+    from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.recording import OpenRecording
-    from zabcheck.traces.restart.disks import Disk
 
 
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
@@ -64,11 +64,9 @@ class TreeComparer:
         disks, trees = dict(found), self.compare(found.values())
         if not trees.incomplete_servers:
             return disks
-        cleared = {each.server for each in trees.replicas} - {each.server for each in trees.digest_mismatches}
+        cleared = trees.cleared_servers
         self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
-        complete = [
-            disks[sid] for sid in cleared - {*trees.incomplete_servers, *replaced} if disks[sid].is_sound
-        ]
+        complete = [disks[sid] for sid in cleared - {*replaced} if disks[sid].is_sound]
         for sid in trees.incomplete_servers:
             if all(each.covered_or_logged_zxid < disks[sid].covered_or_logged_zxid for each in complete):
                 continue

@@ -14,10 +14,10 @@ from functools import cache
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
-from zabcheck.traces.readers.disks.replica_tree import AclTable
-from zabcheck.traces.restart.losses import build_tree, list_changed_paths, list_other_znodes
+from zabcheck.traces.restart.losses import list_changed_paths, list_other_znodes
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from zabcheck.model.transaction import Txn
-    from zabcheck.traces.restart.disks import Disk
+    from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
     from zabcheck.traces.results.restart import RestartResult
 
@@ -79,6 +79,8 @@ class _Planner:
             plan = self._complete(plan)
         except UnknownFoldersError as error:
             plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
+        except StopSearch as stop:
+            plan = replace(plan, doubts=(Doubt(DoubtKind.UNFINISHED, detail=stop.reason),))
         except UnreadableError as error:
             plan = replace(plan, doubts=(Doubt(DoubtKind.UNREADABLE, detail=str(error)),))
         redact = ensemble.recording.redact_message
@@ -189,14 +191,16 @@ class _Planner:
         different = [disk for disk in others if summarize(disk) != summarize(source)]
         fewer = () if self._find_lacking(source) else filter(None, (unsound, different))
         for targets in dict.fromkeys(map(tuple, (*fewer, others))):
-            yield self._disks | {disk.server: source.copy_to(disk.server) for disk in targets}
+            yield self._disks | {
+                disk.server: self._ensemble.reader.copy(source, disk.server) for disk in targets
+            }
 
     def _build_procedure(
         self, disks: Mapping[int, Disk], source: Disk | None, result: RestartResult
     ) -> Procedure:
         kept = source or disks[result.orders[0].leaders[0]]
         sid = source.server if source else None
-        znode_count = len(build_tree(kept, AclTable())) + UNSTORED_NODES
+        znode_count = len(kept.build_tree()) + UNSTORED_NODES
         steps = tuple(self._writer.list_steps(disks, sid, znode_count))
         uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
         loss = self._describe_loss(kept, result)

@@ -9,14 +9,14 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import UsageError
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.zookeeper.catalog.versions import FIXED, version_key
+from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
 from zabcheck.model.zookeeper.state.storage import Files
-from zabcheck.traces.disks.directory_loads import DirectoryLoads
-from zabcheck.traces.disks.next_start import find_release
+from zabcheck.traces.disks.account import DiskReader
+from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
-from zabcheck.traces.restart.disks import WhatIf, apply_what_if, read_disks, require_members
+from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_later_copies, list_limitations
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
@@ -30,13 +30,15 @@ from zabcheck.traces.results.restart import (
     ServerDisk,
     ZxidRange,
 )
+from zabcheck.traces.rules.server_histories import read_histories
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.model.transaction import Txn
+    from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.disks.real_loads import RealBuild
     from zabcheck.traces.ingest.recording import OpenRecording
-    from zabcheck.traces.restart.disks import Disk
     from zabcheck.traces.results.replicas import ReplicaComparison
 
 
@@ -64,17 +66,24 @@ class StoppedEnsemble:
         what_if: WhatIf,
         first: Sequence[int] = (),
         trees: ReplicaComparison | None = None,
+        real_build: RealBuild | None = None,
     ) -> None:
         """With ``first``, only the order in which these servers start first is searched. See `TreeComparer`."""
         if recording.read_errors:  # the options may name servers that only the unreadable files show
             what_if, first = WhatIf(), ()
-        found = read_disks(recording)
+        histories, notes = read_histories(recording), recording.notes
+        if len(releases := list_releases(recording.members, histories)) > 1:
+            notes += (
+                f"the servers load their disks as {join_with_and(releases)}; the search models {releases[-1]}",
+            )
+        recording = replace(recording, members=adopt_release(recording.members, histories), notes=notes)
+        self.reader = DiskReader(recording, histories, real_build)
+        found = self.reader.read_all()
         self._trees = TreeComparer(found.values(), trees)
         self.found = self._trees.mark_incomplete(found, (*what_if.wipe, *what_if.restore))
         self.replicas = self._trees.compare(found.values()).replicas
-        recording = _adopt_releases(recording, self.found)
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
-        self.disks = apply_what_if(self.found, what_if, recording)
+        self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)
         # A server outside the configuration in force never starts, but its data counts.
         self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
@@ -103,6 +112,7 @@ class StoppedEnsemble:
                 sid for sid, disk in self.found.items() if disk.kind is DiskKind.EMPTY and not disk.files
             ),
             is_config_given=self.recording.is_config_given,
+            build=self.reader.real_build.name if self.reader.real_build else None,
         )
         bounds: dict[str, Any] = {"release": members.release}
         if obstacles := self._find_obstacles(disks, has_data=bool(abstraction.range_by_txn)):
@@ -128,7 +138,7 @@ class StoppedEnsemble:
         sids = frozenset(disk.server for disk in starting)
         started = [disk for sid, disk in disks.items() if sid not in self.down]
         doubts = list(check_setup(self.recording, started))
-        if outdated := [disk.server for disk in started if self._omits_operation(disk)]:
+        if outdated := [disk.server for disk in started if disk.recovery.faults.unapplied]:
             return (*doubts, Doubt(DoubtKind.UNKNOWN_OPERATION, tuple(outdated)))
         if missing := [
             d.server for d in started if d.kind is DiskKind.MISSING and d.server in members.voters
@@ -150,16 +160,6 @@ class StoppedEnsemble:
         conflict = next(compare_logs(returning), None) or next(self._trees.check(starting), None)
         return (conflict,) if conflict else ()
 
-    def _omits_operation(self, disk: Disk) -> bool:
-        """Return whether a server's release omits part of the log. A copy has the prediction for its source."""
-        if disk.kind is not DiskKind.COPIED or self.recording.members.is_release_given:
-            return bool(disk.recovery.faults.unapplied)
-        release, loads = (
-            find_release(disk.histories.get(disk.server)),
-            DirectoryLoads(disk.files, (), self.recording),
-        )
-        return bool(release and loads.find_unapplied(disk.snapshot_zxid, release, may_catch_up=False))
-
     def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:
         yield from self._later_copies
         yield from check_addresses(self.recording)
@@ -172,22 +172,6 @@ class StoppedEnsemble:
         ]
         if unused and self.are_in_conflict(self.supplied):
             yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))
-
-
-def _adopt_releases(recording: OpenRecording, disks: Mapping[int, Disk]) -> OpenRecording:
-    """Return the recording with the release that its members last ran. The model has one, so it gets the newest."""
-    members, notes = recording.members, recording.notes
-    found = {find_release(disks[sid].histories.get(sid)) for sid in recording.list_members()}
-    releases = sorted(filter(None, found), key=version_key)
-    if members.is_release_given or members.release == FIXED or not releases:
-        return recording
-    if releases[1:]:
-        notes += (
-            f"the servers load their disks as {join_with_and(releases)}; the search models {releases[-1]}",
-        )
-    return replace(
-        recording, members=replace(members, release=releases[-1], is_release_assumed=False), notes=notes
-    )
 
 
 class _Abstraction:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from zabcheck.model.zookeeper.state.storage import Files
-    from zabcheck.traces.restart.disks import Disk
+    from zabcheck.traces.disks.account import Disk
 
 
 class Span(NamedTuple):

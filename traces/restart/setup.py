@@ -22,9 +22,9 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.model.configuration import Configuration
+    from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.ingest.settings import Settings
-    from zabcheck.traces.restart.disks import Disk
 
 IGNORES_SUFFIXES = "up to 3.5.10"  # ``Util.getZxidFromName``
 

@@ -13,8 +13,8 @@ from zabcheck.traces.results.restart import DiskKind
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.settings import Folders
-    from zabcheck.traces.restart.disks import Disk
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 

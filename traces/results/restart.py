@@ -165,6 +165,8 @@ class RestartResult:
     """The servers that are assumed to have lost their data, because their folders have none."""
     is_config_given: bool = False
     """Whether the caller's server list replaces those in the recording."""
+    build: str | None = None
+    """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
 
     @property
     def is_harmful(self) -> bool:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 from argparse import ArgumentTypeError
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.argument_types import parse_server_ids
@@ -19,6 +21,7 @@ from zabcheck.checker.exploration.query import Query, build_query
 from zabcheck.checker.result import append_remarks
 from zabcheck.checker.run import check, run_query
 from zabcheck.model import RESTART_INPUTS
+from zabcheck.model.zookeeper.catalog.versions import resolve_release
 from zabcheck.option_parsing import as_tuple, require_known_options
 from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
 from zabcheck.reports.text.restart import describe_doubts, list_disk_assumptions, list_search_assumptions
@@ -35,6 +38,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
+    from zabcheck.conformance.builds.disk_loader import JarBuild
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.restart.problem import RestartProblem
     from zabcheck.traces.results.restart import RestartResult
@@ -69,12 +73,19 @@ def prepare_restart_query(
     sids = {name: _parse_servers(name, scope.get(name)) for name in ("down", "wipe", "repair", "first")}
     backups = _parse_backups(scope.get("restore"))
     build_query(model, bounds, options, variant)  # reports invalid options before any file is read
+    build = _open_build(scope)
     recording = open_recording(
-        [files["recording"]], bounds.get("release"), files.get("quorum"), allow_bundled=True
+        [files["recording"]],
+        bounds.get("release") or (_choose_release(build) if build else None),
+        files.get("quorum"),
+        allow_bundled=True,
     )
     restored = {sid: _read_backup(sid, path) for sid, path in backups.items()}
     ensemble = StoppedEnsemble(
-        recording, WhatIf(sids["down"], sids["wipe"], restored, sids["repair"]), sids["first"]
+        recording,
+        WhatIf(sids["down"], sids["wipe"], restored, sids["repair"]),
+        sids["first"],
+        real_build=build,
     )
     problem = ensemble.build_problem(ensemble.disks)
     query = build_query(model, {**bounds, **problem.bounds}, options, variant)
@@ -88,6 +99,34 @@ def prepare_restart_query(
         problem=problem,
         inputs=inputs,
     )
+
+
+def _open_build(scope: Mapping[str, Any]) -> JarBuild | None:
+    """Return the build that loads the disks. No result stores these options, so that reading one runs no code."""
+    flags = scope.get("jvm_flags") or ()
+    if scope.get("jars") is None:
+        if flags:
+            raise UsageError("--jvm-flags needs --jars", hint="add --jars DIR, or omit the flags")
+        return None
+    from zabcheck.conformance.builds.disk_loader import JarBuild  # noqa: PLC0415 - slow to import
+
+    try:
+        words = shlex.split(flags) if isinstance(flags, str) else [str(each) for each in as_tuple(flags)]
+    except ValueError as error:
+        raise UsageError(
+            f"--jvm-flags: {str(error).lower()}", hint="quote the flags as for a shell"
+        ) from None
+    return JarBuild(Path(_parse_path("jars", scope["jars"])), words)
+
+
+def _choose_release(build: JarBuild) -> str:
+    try:
+        resolve_release(build.release)
+    except UsageError:
+        raise UsageError(
+            f"--jars: the protocol of {build.name} is unknown", hint="name the closest release with --release"
+        ) from None
+    return build.release
 
 
 def _parse_path(name: str, value: object) -> str:

@@ -54,6 +54,11 @@ RESTART_OPTIONS = {
     ),
     "first": ("--first N...", "check only the order in which these servers start first, and show its trace"),
     "quorum": ("--quorum FILE", "the zoo.cfg with which all servers start (default: those in the recording)"),
+    "jars": ("--jars DIR", "let the ZooKeeper build in DIR load a temporary copy of each disk (needs Java)"),
+    "jvm_flags": (
+        "--jvm-flags FLAGS",
+        "options for that build's JVM, as in --jvm-flags='-Xmx8g -Djute.maxbuffer=N'",
+    ),
 }
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck import api
@@ -10,7 +11,7 @@ from zabcheck.argument_types import IntegerParser, parse_memory, parse_seconds
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option, get_scope_overrides
 from zabcheck.cli.bundled import announce_bundled
-from zabcheck.cli.exit_status import print_stderr
+from zabcheck.cli.exit_status import print_stderr, redraw_status_line
 from zabcheck.cli.limits import run_phase
 from zabcheck.model import COMPONENTS, MODEL_NAMES
 from zabcheck.model_loader import load_model
@@ -65,7 +66,21 @@ def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     scope, options = get_scope_overrides(args), parse_search_options(vars(args))
     if api.reads_recording(model) and scope.get("recording"):
         announce_bundled([str(scope["recording"])])
-    return run_phase("applying the bounds", lambda: api.prepare_query(model, scope, options, args.variant))
+    prepare = partial(api.prepare_query, model, scope, options, args.variant)
+    if not (api.reads_recording(model) and scope.get("jars")):
+        return run_phase("applying the bounds", prepare)
+    from zabcheck.cli.signals import InterruptHandler
+    from zabcheck.traces.readers.supervision import supervise
+
+    try:
+        # The handler lets SIGTERM remove the temporary files too.
+        with (
+            InterruptHandler(),
+            supervise(lambda progress: None if args.quiet else redraw_status_line(progress.activity)),
+        ):
+            return run_phase("loading the disks", prepare)
+    finally:
+        redraw_status_line("")
 
 
 def add_model_file_option(parser: CommandParser) -> None:

@@ -265,7 +265,9 @@ def _expand_option(
             if not any(has_json_type(value, name) for name in types):
                 expected_types = " or ".join(JSON_TYPES[name][1] for name in types)
                 raise table.make_error(key, f"expected {expected_types} (or a list of these), got {value!r}")
-            if value is not False:
+            if key == "jvm-flags":  # argparse would take a separate value for an option
+                arguments.append(f"--{key}={value}")
+            elif value is not False:
                 arguments += [f"--{key}"] if value is True else [f"--{key}", str(value)]
         yield tuple(arguments)
 

@@ -67,7 +67,7 @@ class CheckFixture:
                 )
             require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
-            for name in {"quorum", *["recording"] * reads_recording(loaded)} & scope.keys():
+            for name in {"quorum", *["recording", "jars"] * reads_recording(loaded)} & scope.keys():
                 scope[name] = str(self._folder / scope[name])
             model_argument = model if isinstance(model, str) else ""
             if is_file:

@@ -64,7 +64,7 @@ def test_no_copy_repairs_an_older_release(name, servers, recorded):
 
 def test_the_newer_release_recovers_the_changes_from_the_logs(recorded):
     assert check(recorded / "mixed", release="3.9.5").verdict == "holds"
-    assert check(recorded / "rolled-back", release="3.9.5").plan.choices[0].source == 1
+    assert check(recorded / "rolled-back", release="3.9.5").plan.procedure.source == 1
 
 
 @pytest.mark.parametrize(("has_snapshot", "paths"), [(False, ("/b", "/c")), (True, ())])

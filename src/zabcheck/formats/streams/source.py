@@ -73,6 +73,8 @@ class Source:
     open: Callable[[], BinaryIO] = field(repr=False)
     progress: ReadProgress = field(default_factory=ReadProgress, compare=False, repr=False, kw_only=True)
     is_broken_link: bool = field(default=False, kw_only=True)
+    # For an individually compressed file, like `open` without the decompression.
+    open_stored: Callable[[], BinaryIO] | None = field(default=None, repr=False, kw_only=True)
 
     @property
     def basename(self) -> str:
@@ -172,9 +174,12 @@ def _iter_file_sources(name: str, path: Path, size: int) -> Iterator[Source]:
 def _make_source(name: str, size: int, open_stored: Callable[[ReadProgress], BinaryIO]) -> Source:
     """Return a source for ``size`` stored bytes, which are decompressed if the name ends in ``.gz``."""
     progress = ReadProgress(size)
+    stored = partial(open_stored, progress)
     if name.lower().endswith(".gz"):
-        return Source(name, None, lambda: _open_gzip(name, open_stored(progress), size), progress=progress)
-    return Source(name, size, partial(open_stored, progress), progress=progress)
+        return Source(
+            name, None, lambda: _open_gzip(name, stored(), size), progress=progress, open_stored=stored
+        )
+    return Source(name, size, stored, progress=progress)
 
 
 def _make_broken_link(name: str) -> Source:

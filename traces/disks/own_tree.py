@@ -1,0 +1,57 @@
+"""Builds the tree that one disk should load: its snapshot, with each later transaction applied once, in order."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+from zabcheck.formats.disk import native
+from zabcheck.formats.zxids import parse_zxid_from_name
+from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
+from zabcheck.traces.readers.disks.native_tree import NativeTree
+from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
+from zabcheck.traces.readers.supervision import report_progress
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.disks.replica_rebuild import RebuiltTree
+    from zabcheck.traces.readers.disks.log_index import LogSegment
+
+T = TypeVar("T")
+
+
+class TreeInput(NamedTuple):
+    """A valid snapshot, or ``None`` for the empty tree, and the transactions after it."""
+
+    snapshot: Source | None
+    segments: Sequence[LogSegment] = ()
+
+
+def with_fastest_tree(work: Callable[[type[ReplicaTree | NativeTree]], T]) -> T:
+    """Call ``work`` with the tree of the C extension, and again with that in Python if the input is unusual."""
+    if native.IS_AVAILABLE:
+        with suppress(native.UnusualInputError):
+            return work(NativeTree)
+    return work(ReplicaTree)
+
+
+def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[RebuiltTree]:
+    """Return trees that can be compared with each other. Raise `UnreadableError` if an input is unreadable."""
+    table = acl_table or AclTable()
+
+    def build(
+        tree: ReplicaTree | NativeTree, source: Source | None, segments: Sequence[LogSegment]
+    ) -> RebuiltTree:
+        snapshot = LoadedSnapshot(tree)
+        if source:
+            snapshot = load_snapshot(
+                parse_zxid_from_name(source.basename, "snapshot") or 0, source, tree, {}, report
+            )
+        return rebuild_tree(0, snapshot, None, segments, report)
+
+    def report(_count: int) -> None:
+        report_progress("building a data tree")
+
+    return with_fastest_tree(lambda tree_class: [build(tree_class(table), *each) for each in inputs])
