@@ -155,11 +155,12 @@ class Deployment(Ensemble):
         return incident.advice
 
 
-def resync_from_leader(ensemble, broken):
-    advice = ensemble.request_advice(AdviceKind.RESYNC_FROM_LEADER)
+def resync_from_leader(ensemble, broken, kind=AdviceKind.RESYNC_FROM_LEADER):
+    advice = ensemble.request_advice(kind)
     assert (advice.server, {*advice.peers}) == (broken, ensemble.clients.keys() - {broken})
     if advice.server in ensemble.processes:
         ensemble.kill(advice.server)
+    ensemble.leader()
     for directory in ("data", "txn"):
         home = ensemble.get_home(advice.server)
         (home / directory / "version-2").rename(home / f"{directory}-moved")
@@ -198,6 +199,22 @@ def repair_diverged_tree(ensemble):
     ensemble.write(3)
     assert len(ensemble.read_tree(sid)) < len(ensemble.acknowledged)
     resync_from_leader(ensemble, sid)
+
+
+def repair_incomplete_leader(ensemble):
+    ensemble.start_and_fill()
+    delete_snapshots(ensemble, 3)
+    former = ensemble.leader()
+    ensemble.options[3] = ["-Dzookeeper.snapshot.trust.empty=true"]
+    ensemble.start(3)
+    ensemble.write(3)
+    time.sleep(1)  # with equal logs, the highest id wins
+    ensemble.kill(former)
+    assert ensemble.leader() == 3
+    ensemble.start(former)
+    ensemble.write(30)
+    assert len(ensemble.read_tree(3)) < len(ensemble.acknowledged)
+    resync_from_leader(ensemble, 3, AdviceKind.RESYNC_AFTER_FAILOVER)
 
 
 def repair_corrupt_log(ensemble):
@@ -549,6 +566,7 @@ CASES = {
     repair_deleted_snapshots: AdviceKind.RESYNC_FROM_LEADER,
     repair_former_leader: AdviceKind.RESYNC_FROM_LEADER,
     repair_diverged_tree: AdviceKind.RESYNC_FROM_LEADER,
+    repair_incomplete_leader: AdviceKind.RESYNC_AFTER_FAILOVER,
     repair_corrupt_log: AdviceKind.RESYNC_FROM_LEADER,
     repair_max_buffer: AdviceKind.RAISE_MAX_BUFFER,
     repair_swapped_directories: AdviceKind.FIX_DATA_DIRECTORY_SETTINGS,

@@ -73,12 +73,13 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
     if remedy and remedy.kind is AdviceKind.START_PEER and faulty.intersection(remedy.peers):
         remedy = None
     is_diverged = outcome.status is Status.DIVERGED
+    incomplete = outcome.replicas.incomplete_servers if outcome.replicas else ()
     preservation = _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
     steps = (
         preservation,
         facts.repair if is_damage or needs_repair else None,
         _reset_server(facts) if is_damage or is_diverged else None,
-        Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS) if is_diverged else None,
+        Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS, peers=incomplete) if is_diverged else None,
         remedy,
         _preserve_damaged_files(outcome),
         _find_lost_logs(outcome),

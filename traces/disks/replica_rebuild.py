@@ -96,8 +96,8 @@ class RebuiltTree:
     # The zxids with counter 1 at which the digest matched.
     verified_epoch_starts: set[int] = field(default_factory=set)
     snapshot_end: int = 0
-    # By how much the verified digest of the snapshot exceeds that of the transaction with its zxid.
-    digest_excess: int = 0
+    # The mismatch of a snapshot that matches its own digest, and so predates the replay. It is never cleared.
+    inherited_mismatch: DigestMismatch | None = None
 
     @property
     def mismatch(self) -> DigestMismatch | None:
@@ -122,7 +122,7 @@ class RebuiltTree:
             self.tree.has_repeated_change = False
             if snapshot.digest == self.tree.digest:
                 self.verified_digests += 1
-                self.digest_excess = snapshot.digest - (txn_digest or snapshot.digest)
+                self.inherited_mismatch = self.txn_mismatch
             else:
                 self.snapshot_mismatch = self._build_mismatch(zxid, snapshot.digest, is_in_snapshot=True)
 

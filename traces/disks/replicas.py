@@ -26,7 +26,7 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import group_by_history
-from zabcheck.traces.disks.own_tree import with_fastest_tree
+from zabcheck.traces.disks.own_tree import TreeInput, build_trees, with_fastest_tree
 from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
@@ -305,7 +305,11 @@ class _Comparator:
                 self._skipped[server] = SkipReason.INCOMPLETE_LOG
         verified = {zxid for tree in trees.values() for zxid in tree.verified_epoch_starts}
         for server, tree in trees.items():
-            if not plans[server].deviates and self._may_lack_log_file(tree, verified):
+            # A mismatch right after a filled gap shows that the server never had the others' records.
+            is_overfilled = plans[server].fills_gap(self._disks[server].logs) and any(
+                tree.mismatch and tree.mismatch.zxid == link.after for link in self._disks[server].links
+            )
+            if is_overfilled or (not plans[server].deviates and self._may_lack_log_file(tree, verified)):
                 self._skipped[server] = SkipReason.INCOMPLETE_LOG
         return [tree for server, tree in trees.items() if server not in self._skipped]
 
@@ -334,6 +338,12 @@ class _Comparator:
         diff = diff_trees(packed, _make_reporter(report_progress, "comparing the trees", "znodes"))
         history = History(zxid, self._epoch_links)
         incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server))
+        # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
+        is_own = self.substituted.isdisjoint(packed.keys() - incomplete)
+        if not (is_own and all(self._stays_within(history, tree) for tree in trees)):
+            incomplete = ()
+        if not diff.difference_count:
+            self._mismatches += filter(None, map(self._confirm_inherited_mismatch, trees))
         # A transaction's digest describes its leader's tree, so it accuses nobody if that may be an incomplete one.
         self._mismatches += [
             tree.mismatch
@@ -351,8 +361,30 @@ class _Comparator:
             incomplete_servers=incomplete,
         )
 
+    def _stays_within(self, history: History, tree: RebuiltTree) -> bool:
+        """Return whether the history has the end of the snapshot, and of each epoch that the server's log continues."""
+        ends = (link.before for link in self._disks[tree.server].links if link.before >= tree.snapshot_start)
+        return all(zxid in history for zxid in (tree.snapshot_end, *ends))
+
+    def _confirm_inherited_mismatch(self, tree: RebuiltTree) -> DigestMismatch | None:
+        """Return a mismatch that later digests hide, if an older snapshot and the logs do give the leader's tree."""
+        if (mismatch := tree.inherited_mismatch) is None or tree.mismatch:
+            return None
+        for zxid, source in self._disks[tree.server].snapshots:
+            plan = plan_replay(
+                (zxid, zxid), mismatch.zxid, (), self._epoch_links, self._list_runs(tree.server)
+            )
+            with suppress(UnreadableError):
+                if (
+                    plan
+                    and zxid < tree.snapshot_start
+                    and build_trees(TreeInput(source, plan.segments))[0].tree.digest == mismatch.expected
+                ):
+                    return replace(mismatch, server=tree.server)
+        return None
+
     def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
-        last_zxid = self._votes[rebuilt.server].zxid
+        last_zxid, inherited = self._votes[rebuilt.server].zxid, rebuilt.inherited_mismatch
         return Replica(
             rebuilt.server,
             Hex(last_zxid),
@@ -360,7 +392,8 @@ class _Comparator:
             rebuilt.verified_digests,
             has_discarded_tail=last_zxid not in history,
             has_discarded_write=rebuilt.snapshot_start in history and rebuilt.snapshot_end not in history,
-            had_more_than_leader=rebuilt.digest_excess >= 1 << 32,  # a digest is a sum of CRC-32 values
+            # A digest is a sum of CRC-32 values.
+            had_more_than_leader=inherited is not None and inherited.actual - inherited.expected >= 1 << 32,
             verified_snapshot=Hex(rebuilt.snapshot_start)
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,

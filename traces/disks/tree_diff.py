@@ -38,6 +38,8 @@ class TreeDiff(NamedTuple):
     difference_count: int
     differences: tuple[PathDifference, ...]
     odd_servers: tuple[int, ...]
+    paths: list[str]  # all that differ
+    groups: list[list[int]]  # the servers with equal trees
 
 
 def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int], None]) -> TreeDiff:
@@ -62,8 +64,10 @@ def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int],
     )
     return TreeDiff(
         len(paths),
-        tuple(_build_difference(path, trees) for path in listed),
+        tuple(build_difference(path, trees) for path in listed),
         () if majority is None else tuple(server for server, label in classes.items() if label != majority),
+        paths,
+        [[server for server in classes if classes[server] == label] for label in dict.fromkeys(members)],
     )
 
 
@@ -121,7 +125,7 @@ def _extract_fields(path: str, packed: bytes | None) -> tuple[object, ...] | Non
     return (None if is_quota_usage else data_summary, acl_index, *stat[:-1])
 
 
-def _build_difference(path: str, trees: Mapping[int, Mapping[str, bytes]]) -> PathDifference:
+def build_difference(path: str, trees: Mapping[int, Mapping[str, bytes]]) -> PathDifference:
     servers_by_copy: dict[tuple[object, ...], list[int]] = {}
     for server, tree in trees.items():
         if (copy := _extract_fields(path, tree.get(path))) is not None:

@@ -1,7 +1,7 @@
-"""Decides which of several differing trees have lost znodes. The status, the reset and the plan all use the result.
+"""Decides which of several differing trees lack committed changes, for the status, the reset and the plan.
 
 More znodes do not make a tree right, since it may keep a discarded create or have missed a delete. Nor does a majority,
-since a leader passes its tree on by SNAP. So each loss needs evidence that the znodes should exist.
+since a leader passes its tree on by SNAP. So each difference needs evidence of the right state.
 """
 
 from __future__ import annotations
@@ -11,50 +11,71 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import CloseSessionTxn, CreateTxn, DeleteTxn, decode_txn
+from zabcheck.formats.transactions import (
+    CloseSessionTxn,
+    CreateTxn,
+    SetAclTxn,
+    SetDataTxn,
+    decode_txn,
+    list_changed_paths,
+)
 from zabcheck.traces.disks.replay_plan import find_segments
+from zabcheck.traces.disks.tree_diff import build_difference
 from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.traces.disks.replay_plan import History
     from zabcheck.traces.disks.tree_diff import TreeDiff
-    from zabcheck.traces.readers.disks.log_index import LogRun
+    from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
 
 
 def find_incomplete_servers(
     trees: Mapping[int, Mapping[str, bytes]], diff: TreeDiff, history: History, runs: Sequence[LogRun]
 ) -> tuple[int, ...]:
-    """Return the servers that have lost znodes, if the other trees are equal, and that explains every difference."""
-    servers = tuple(sorted({sid for each in diff.differences for sid in each.missing_on}))
-    others = trees.keys() - servers
-    if not (servers and others) or diff.difference_count > len(diff.differences):
+    """Return the servers with another tree than the one that the evidence confirms in every difference, if any."""
+    differences = [build_difference(path, trees) for path in diff.paths]
+    parents = {get_parent_path(each.path) for each in differences if each.missing_on}
+    # A missed create also leaves its parent's cversion behind.
+    changed = [
+        each
+        for each in differences
+        if each.missing_on or each.fields != ("cversion",) or each.path not in parents
+    ]
+    # No transaction explains other data under the same Stat.
+    if not changed or any(each.fields and {"mzxid", "aversion"}.isdisjoint(each.fields) for each in changed):
         return ()
-    missing = {
-        each.path: unpack_node(trees[min(others)][each.path]).stat
-        for each in diff.differences
-        if each.missing_on
-    }
-    changed, parents = [each for each in diff.differences if each.fields], {*map(get_parent_path, missing)}
-    if not all(
-        each.fields == ("cversion",)
-        and each.path in parents
-        and any(others <= {*group} for group in each.groups)
-        for each in changed
-    ):
-        return ()
-    is_unlinked = not changed and all(_has_applied_creates(trees[sid], missing) for sid in servers)
-    return servers if is_unlinked or _are_created_and_kept(missing, history, runs) else ()
+    stats = [
+        {
+            each.path: unpack_node(node).stat if (node := trees[group[0]].get(each.path)) else None
+            for each in changed
+        }
+        for group in diff.groups
+    ]
+    is_right = [
+        not any(each.fields for each in differences)
+        and all(_has_applied_creates(tree, own) for tree in trees.values())
+        for own in stats
+    ]
+    if not any(is_right):
+        first = min(stat.mzxid for own in stats for stat in own.values() if stat)
+        logged = _read_last_changes(stats[0].keys(), _select_suffix(history, first, runs))
+        is_right = [all(_agrees(stat, logged.get(path)) for path, stat in own.items()) for own in stats]
+    return (
+        tuple(sorted(trees.keys() - diff.groups[is_right.index(True)])) if is_right.count(True) == 1 else ()
+    )
 
 
-def _has_applied_creates(tree: Mapping[str, bytes], missing: Mapping[str, StatPersisted]) -> bool:
+def _has_applied_creates(tree: Mapping[str, bytes], stats: Mapping[str, StatPersisted | None]) -> bool:
     """Return whether each parent in a tree names the create of a missing child as the last change to its children."""
     is_proven: dict[str, bool] = {}
-    for path, stat in missing.items():
+    for path, stat in stats.items():
+        if stat is None:
+            return False
         if path not in tree and (packed := tree.get(parent := get_parent_path(path))):
             # Before ZOOKEEPER-3145, the end of a session may leave no pzxid.
             is_last = unpack_node(packed).stat.pzxid == stat.czxid and not stat.ephemeral_owner
@@ -62,27 +83,48 @@ def _has_applied_creates(tree: Mapping[str, bytes], missing: Mapping[str, StatPe
     return all(is_proven.values())
 
 
-def _are_created_and_kept(
-    missing: Mapping[str, StatPersisted], history: History, runs: Sequence[LogRun]
-) -> bool:
-    """Return whether the logs have the history from the first of the creates on, and leave all these znodes."""
-    first, existing = min(stat.czxid for stat in missing.values()), set()
+def _select_suffix(history: History, first: int, runs: Sequence[LogRun]) -> list[LogSegment]:
+    """Return the end of the history that the logs have without a gap, but nothing before ``first``."""
+    segments: list[LogSegment] = []
+    for start, last in reversed(history.list_ranges_after(first - 1)):
+        starts = sorted({start, *(run.first for run in runs if start < run.first <= last)})
+        segments[:0] = next(filter(None, (find_segments(each, last, runs) for each in starts)), [])
+        if not segments or segments[0].first != start:
+            break
+    return segments
+
+
+def _read_last_changes(paths: Collection[str], segments: Sequence[LogSegment]) -> dict[str, dict[str, int]]:
+    """Return the fields of the Stat that the transactions determine for these znodes; no field for a deleted one."""
+    changes: dict[str, dict[str, int]] = {}
     with suppress(UnreadableError):
-        for bounds in history.list_ranges_after(first - 1):
-            if (segments := find_segments(*bounds, runs)) is None:
-                return False
-            for zxid, payload in read_segments(segments):
-                if zxid % PROGRESS_INTERVAL == 0:
-                    report_progress("searching the logs for the missing znodes")
-                txn = decode_txn(payload, "a transaction")
-                for part in txn.effective_operations:
-                    if isinstance(part, CreateTxn) and part.path in missing:
-                        existing.add(part.path)
-                    elif isinstance(part, DeleteTxn):
-                        existing.discard(part.path)
-                    elif isinstance(part, CloseSessionTxn):
-                        existing -= {
-                            path for path in existing if missing[path].ephemeral_owner == txn.session
-                        }
-        return existing == missing.keys()
-    return False
+        for zxid, payload in read_segments(segments):
+            if zxid % PROGRESS_INTERVAL == 0:
+                report_progress("searching the logs for the differing znodes")
+            txn = decode_txn(payload, "a transaction")
+            for part in txn.effective_operations:
+                if isinstance(part, CloseSessionTxn) and part.paths is None:
+                    # Without its create, a znode may be an ephemeral of this session.
+                    changes = {
+                        path: {} if each.get("ephemeral_owner") == txn.session else each
+                        for path, each in changes.items()
+                        if not each or "czxid" in each
+                    }
+                for path in filter(paths.__contains__, list_changed_paths([part])):
+                    if isinstance(part, SetDataTxn):
+                        changes.setdefault(path, {})["mzxid"] = zxid
+                    elif isinstance(part, SetAclTxn):
+                        changes.setdefault(path, {})["aversion"] = part.version
+                    elif isinstance(part, CreateTxn):
+                        owner = {"ephemeral_owner": txn.session} if part.ephemeral else {}
+                        changes[path] = {"czxid": zxid, "mzxid": zxid, "aversion": 0, **owner}
+                    else:
+                        changes[path] = {}
+        return changes
+    return {}
+
+
+def _agrees(stat: StatPersisted | None, logged: Mapping[str, int] | None) -> bool:
+    if logged is None or (stat is None) == bool(logged):
+        return False
+    return all(getattr(stat, name) == value for name, value in logged.items())

@@ -7,25 +7,22 @@ with such files takes its place. That is a doubt if anything suggests that the s
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass, field
-from itertools import chain, product, takewhile
-from operator import eq
+from enum import Enum, auto
+from itertools import chain, product
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.traces.ingest.settings import DATA_FOLDER
+from zabcheck.traces.ingest.owners import parse_server_number
+from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER, count_shared, measure_fit
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
 
-BACKUP_NAME_PATTERN = re.compile(
-    rf"(?:^|[-_.])(?:old|bak|backups?|orig)(?![a-z])|^{DATA_FOLDER}.", re.IGNORECASE
-)
 LOG, SNAPSHOT, EPOCH = "log", "snapshot", "epoch"
 
 
@@ -39,19 +36,33 @@ class DiskLayout:
     unread: str | None = None
     # A folder whose files stop the server (``FileTxnSnapLog.checkSnapDir``, ``checkLogDir``), or a note on them.
     misplaced: str | None = None
+    # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
+    assumed: str | None = None
 
 
-def find_layout(files: DiscoveredFiles, sid: int, read_errors: list[str]) -> DiskLayout:
-    """Return a server's layout. If several folders fit equally well, all are copies, and ``read_errors`` says so."""
-    if sid not in files.disks:
-        return DiskLayout(misplaced=files.misplaced_notes.get(sid))
-    return _Matcher(files, sid, read_errors).match()
+def find_layouts(
+    files: DiscoveredFiles, sids: Iterable[int], read_errors: list[str]
+) -> dict[int, DiskLayout]:
+    """Return the servers' layouts. If several folders fit equally well, all are copies, and ``read_errors`` says so."""
+    matchers = {sid: _Matcher(files, sid, read_errors) for sid in sids}
+    usual = set[_Sign]().union(*(each.signs for each in matchers.values()))
+    return {sid: each.build_layout(usual - each.signs) for sid, each in matchers.items()}
+
+
+class _Sign(Enum):
+    """A sign that a folder is part of the disk. Servers are copied alike, so its absence on only some is a doubt."""
+
+    MYID = auto()
+    DATA_DIR_NAME = auto()
+    LOG_DIR_NAME = auto()
 
 
 class _Matcher:
     def __init__(self, files: DiscoveredFiles, sid: int, read_errors: list[str]) -> None:
         self._sid, self._errors, self._note = sid, read_errors, files.misplaced_notes.get(sid)
-        self._sources = {PurePosixPath(folder): each for folder, each in sorted(files.disks[sid].items())}
+        self._sources = {
+            PurePosixPath(folder): each for folder, each in sorted(files.disks.get(sid, {}).items())
+        }
         self._kinds = {
             folder: {
                 EPOCH if each.basename in EPOCH_FILES else each.basename.partition(".")[0] for each in sources
@@ -62,20 +73,29 @@ class _Matcher:
         self._log_dirs = {each.logs for each in self._configured if each.logs != each.data}
         self._myid = PurePosixPath(files.myids[sid]) if sid in files.myids else None
         self._home = files.server_folders.get(sid)
+        self._empty = [PurePosixPath(each) for each in files.empty_folders.get(sid, ())]
+        self._configs = [PurePosixPath(each) for each in files.settings.by_path]
+        self._usable = usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
+        with_data = [each for each in usable if self._kinds[each] != {LOG} or self._has_myid(each)]
+        self._data = self._choose(with_data or usable, self._rank_data_folder)
+        self._data_dir = next(map(_get_root, self._data), None)
+        named = [each for each in usable if each not in self._data and self._is_log_dir(each, self._data_dir)]
+        self._logs = self._choose(named, lambda folder: (-len(folder.parts),))
+        found = (any(map(self._has_myid, self._data)), self._fit_data_dir(self._data_dir), named)
+        self.signs = {sign for sign, is_found in zip(_Sign, found, strict=True) if is_found}
 
-    def match(self) -> DiskLayout:
-        usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
-        with_data = [folder for folder in usable if self._kinds[folder] != {LOG} or self._has_myid(folder)]
-        disk = self._choose(with_data, self._rank_data_folder)
-        data_dir = self._myid or next(map(_get_root, disk), None)
-        doubtful = [folder for folder in disk if self._may_be_unread(folder)]
-        named = [each for each in usable if each not in disk and self._is_log_dir(each, data_dir)]
-        disk += self._choose(named, lambda folder: (-len(folder.parts),))
-        for kind in (SNAPSHOT,) if named else (SNAPSHOT, LOG):
-            others = [each for each in usable if self._can_supply(each, kind, disk, data_dir)]
-            for folder in self._choose(others, lambda each: (-len(each.parts),)):
-                doubtful += [folder] * (kind != LOG or not self._may_be_log_dir(folder, data_dir))
+    def build_layout(self, lacking: set[_Sign]) -> DiskLayout:
+        """Return the layout, given the signs that only other servers have."""
+        disk, usable, assumed = [*self._data, *self._logs], self._usable, None
+        doubtful = [folder for folder in self._data if self._may_be_unread(folder, lacking)]
+        for kind in (SNAPSHOT,) if self._logs else (SNAPSHOT, LOG):
+            others = [each for each in usable if self._can_supply(each, kind, disk, lacking)]
+            for folder in self._choose(others, lambda each: (not self._is_backup(each), -len(each.parts))):
                 disk.append(folder)
+                if kind != LOG or not self._may_be_log_dir(folder, lacking):
+                    doubtful.append(folder)
+                elif _Sign.DATA_DIR_NAME in self.signs:
+                    assumed = str(folder)
         copies = [folder for folder in self._sources if folder not in disk]
         # Copies with just what the disk lacks may be a part of it that the recording has renamed.
         if all(
@@ -94,6 +114,7 @@ class _Matcher:
             {folder: sources for folder, sources in kept.items() if sources},
             next(map(str, doubtful), None),
             self._note or next((str(folder) for folder in disk if self._is_misplaced(folder, disk)), None),
+            assumed,
         )
 
     def _choose(
@@ -112,12 +133,19 @@ class _Matcher:
     def _has_myid(self, folder: PurePosixPath) -> bool:
         return self._myid in (folder, _get_root(folder))
 
-    def _is_data_dir(self, path: PurePosixPath | None) -> bool:
-        """Return whether a folder has the name of the ``dataDir``. ``collect`` names its own after the server."""
-        return path is not None and path.name in {each.data.name for each in self._configured} - {
-            "",
-            f"s{self._sid}",
-        }
+    def _fit_data_dir(self, path: PurePosixPath | None) -> int:
+        """Return `measure_fit` for the ``dataDir``. ``collect`` merges both folders into one with the server's name."""
+        if path is None or path.name == f"s{self._sid}":
+            return 0
+        return measure_fit(path, (each.data for each in self._configured))
+
+    def _has_empty_rival(self, folder: PurePosixPath, configured: Collection[PurePosixPath]) -> bool:
+        """Return whether an empty folder fits a configured path at least as well."""
+        fit = max(measure_fit(_get_root(folder), configured), 1)
+        return any(
+            measure_fit(_get_root(each), configured) >= fit and not self._is_backup(each)
+            for each in self._empty
+        )
 
     def _is_set_aside(self, folder: PurePosixPath) -> bool:
         """Return whether the recording shows the server's ``version-2`` to be elsewhere, even if it is missing."""
@@ -128,64 +156,90 @@ class _Matcher:
             names = {path.name for path in chain(*self._configured)}
             return parent == self._myid or parent.name in names or parent / DATA_FOLDER in self._sources
         is_elsewhere = not (self._has_myid(folder) or self._is_log_dir(folder, self._myid))
-        return is_elsewhere and self._is_data_dir(self._myid) and self._kinds[folder] != {LOG}
+        is_outranked = self._fit_data_dir(self._myid) >= max(self._fit_data_dir(_get_root(folder)), 1)
+        return is_elsewhere and is_outranked and self._kinds[folder] != {LOG}
 
     def _rank_data_folder(self, folder: PurePosixPath) -> tuple[int, ...]:
         root = _get_root(folder)
-        is_named, has_myid = self._is_data_dir(root), self._has_myid(folder)
+        fit, has_myid = self._fit_data_dir(root), self._has_myid(folder)
         is_at_home = self._home is not None and folder.is_relative_to(self._home)
-        return is_named or has_myid, is_at_home, -len(root.parts), is_named, has_myid
-
-    def _may_be_unread(self, folder: PurePosixPath) -> bool:
-        """Return whether the best data folder lacks its ``version-2`` or its ``myid``, or is named like a backup."""
-        root = _get_root(folder)
-        if self._has_myid(folder):
-            return folder == root and self._is_data_dir(root)
-        return self._is_backup(folder) or (
-            self._myid is not None and not (root.name == "data" or self._is_data_dir(root))
+        return (
+            not self._is_backup(folder),
+            fit > 1,
+            bool(fit or has_myid),
+            is_at_home,
+            -len(root.parts),
+            fit,
+            has_myid,
         )
 
+    def _may_be_unread(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
+        """Return whether something suggests that the best data folder is not in the ``dataDir``."""
+        root = _get_root(folder)
+        if self._is_backup(folder) or self._has_empty_rival(folder, [each.data for each in self._configured]):
+            return True
+        if self._fit_data_dir(root):
+            return folder == root and self._has_myid(folder)  # the version-2 is missing
+        if (
+            self._myid
+            and not self._has_myid(folder)
+            and (_Sign.MYID in lacking or self._myid / DATA_FOLDER in self._empty)
+        ):
+            return True
+        return _Sign.DATA_DIR_NAME in lacking and parse_server_number(root.name) is None
+
     def _is_backup(self, folder: PurePosixPath) -> bool:
-        """Return whether a name in the server's own part of the path suggests a backup, and is in no zoo.cfg."""
-        shared = _count_shared(folder.parts, PurePosixPath(self._home).parts) if self._home else -2
+        """Return whether a name suggests a backup. The folders that have a zoo.cfg, or that one names, do not count."""
+        shared = max((count_shared(folder.parts, each.parts) for each in self._configs), default=-2)
         names = set(folder.parts[shared:]).difference(*(path.parts for path in chain(*self._configured)))
         return any(map(BACKUP_NAME_PATTERN.search, names))
 
     def _is_log_dir(self, folder: PurePosixPath, data_dir: PurePosixPath | None) -> bool:
         """Return whether the part of the path that ``data_dir`` does not share is the end of the ``dataLogDir``."""
         parts = folder.parent.parts
-        own = parts[_count_shared(parts[:-1], data_dir.parts) if data_dir else -1 :]
+        own = parts[count_shared(parts[:-1], data_dir.parts) if data_dir else -1 :]
         return folder.name == DATA_FOLDER and any(each.parts[-len(own) :] == own for each in self._log_dirs)
 
     def _can_supply(
-        self, folder: PurePosixPath, kind: str, disk: Sequence[PurePosixPath], data_dir: PurePosixPath | None
+        self, folder: PurePosixPath, kind: str, disk: Sequence[PurePosixPath], lacking: set[_Sign]
     ) -> bool:
         """Return whether a folder that no zoo.cfg names may have the disk's files of one kind."""
         if folder in disk or self._kinds[folder] != {kind}:
             return False
-        # A recording with the server's own layout would have these logs under their own name.
-        is_near = all(each.logs.parent == each.data.parent for each in self._configured)
-        if self._is_data_dir(data_dir) and is_near and folder.name == DATA_FOLDER:
+        may_be_read = kind == LOG and self._may_be_log_dir(folder, lacking)
+        if not may_be_read and _Sign.DATA_DIR_NAME in self.signs and folder.name == DATA_FOLDER:
             return False
         closeness = {
-            each: _count_shared(folder.parts, each.parts)
+            each: count_shared(folder.parts, each.parts)
             for each in self._sources
             if self._kinds[each] != {kind}
         }
-        if disk and any(count > _count_shared(folder.parts, disk[0].parts) for count in closeness.values()):
+        if disk and any(count > count_shared(folder.parts, disk[0].parts) for count in closeness.values()):
             return False  # it is the other half of a copy
         if not any(kind in self._kinds[each] for each in disk):
             return True
         # Logs that were left in the dataDir belong to the disk, although the server does not start with them.
         names = {file.basename for each in disk for file in self._sources[each]}
-        is_new = names.isdisjoint(file.basename for file in self._sources[folder])
-        return kind == LOG and is_new and self._may_be_log_dir(folder, data_dir)
+        return may_be_read and names.isdisjoint(file.basename for file in self._sources[folder])
 
-    def _may_be_log_dir(self, folder: PurePosixPath, data_dir: PurePosixPath | None) -> bool:
+    def _may_be_log_dir(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
         """Return whether nothing contradicts that the recording has renamed the ``dataLogDir`` to this folder."""
-        if self._is_backup(folder) or (self._configured and not self._log_dirs):
-            return False
-        return not self._is_data_dir(data_dir) or folder.parts[-2:] == ("datalog", DATA_FOLDER)
+        # A copy of the parent of both folders would have kept both names.
+        has_parent = self._fit_data_dir(self._data_dir) > 1 and all(
+            each.logs.parent == each.data.parent for each in self._configured
+        )
+        return not (
+            has_parent
+            or _Sign.LOG_DIR_NAME in lacking
+            or (self._configured and not self._log_dirs)
+            or self._is_backup(folder)
+            or self._has_empty_rival(folder, self._log_dirs)
+            or (
+                folder == _get_root(folder)
+                and folder.name in {each.name for each in self._log_dirs}
+                and _Sign.DATA_DIR_NAME in self.signs
+            )
+        )
 
     def _is_misplaced(self, folder: PurePosixPath, disk: Sequence[PurePosixPath]) -> bool:
         if not self._log_dirs or any(each.logs == each.data for each in self._configured):
@@ -194,15 +248,12 @@ class _Matcher:
             return SNAPSHOT in self._kinds[folder]
         # A recording may merge two folders that have one name.
         root = _get_root(folder)
-        is_named = self._is_data_dir(root) and all(each.name != root.name for each in self._log_dirs)
-        return LOG in self._kinds[folder] and (len(disk) > 1 or is_named)
+        is_named = self._fit_data_dir(root) > measure_fit(root, self._log_dirs)
+        return LOG in self._kinds[folder] and (
+            len(disk) > 1 or is_named or self._has_empty_rival(folder, self._log_dirs)
+        )
 
 
 def _get_root(folder: PurePosixPath) -> PurePosixPath:
     """Return the folder that stands for the ``dataDir`` or ``dataLogDir``. A recording may omit the ``version-2``."""
     return folder.parent if folder.name == DATA_FOLDER else folder
-
-
-def _count_shared(one: Iterable[str], other: Iterable[str]) -> int:
-    """Return the number of leading components that two paths share."""
-    return sum(takewhile(bool, map(eq, one, other)))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, count_shared, measure_fit
 from zabcheck.traces.readers.logs.patterns import STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
@@ -98,16 +99,18 @@ def find_running_duplicates(report_folders: set[str], logs: Iterable[ServerLog])
 
 
 def is_copied_myid(folder: str, myids: Mapping[str, int], settings: Settings) -> bool:
-    """Return whether a ``myid`` is in a copy of a ``dataDir``, beside or below it, with no other id around them."""
-    names = {PurePosixPath(each.get("dataDir", "")).name for each in settings.by_path.values()} - {""}
+    """Return whether a ``myid`` is in a copy of a more likely ``dataDir``, with no other id around the two."""
+    configured = [PurePosixPath(each.get("dataDir", "")) for each in settings.by_path.values()]
     path, sids = PurePosixPath(folder), {PurePosixPath(each): sid for each, sid in myids.items()}
-    for original in sids.keys() - {path}:
-        home = original.parent if original.name in names else original
-        is_outranked = path.name not in names or (
-            original.name in names and len(original.parts) < len(path.parts)
-        )
-        around = {sid for each, sid in sids.items() if each.is_relative_to(home)}
-        if is_outranked and path.is_relative_to(home) and len(around) == 1:
+
+    def rank(each: PurePosixPath, shared: int) -> tuple[int, ...]:
+        fit, own = measure_fit(each, configured), each.parts[shared:]
+        return not any(map(BACKUP_NAME_PATTERN.search, own)), fit, len(own) <= bool(fit)
+
+    for other in (each for each, sid in sids.items() if sid == sids[path]):
+        shared = count_shared(path.parts, other.parts)
+        around = {sid for each, sid in sids.items() if each.parts[:shared] == path.parts[:shared]}
+        if len(around) == 1 and rank(other, shared) > rank(path, shared):
             return True
     return False
 

@@ -24,21 +24,23 @@ STANDARD_INPUT = "standard input"
 ARCHIVE_SIGNATURES = ((0, b"\x1f\x8b", ".gz"), (0, b"PK\x03\x04", ".zip"), (257, b"ustar", ".tar"))
 
 
-def expand_inputs(names: Iterable[str], read_errors: list[str]) -> Iterator[Source]:
-    """Yield every file in or below the given paths. Archive errors are appended to ``read_errors``."""
-    folders = set()
+def expand_inputs(
+    names: Iterable[str], read_errors: list[str], folders: list[str] | None = None
+) -> Iterator[Source]:
+    """Yield every file in or below the given paths. See `walk_sources` for the two lists."""
+    folders, parents = [] if folders is None else folders, set()
     for name in names:
         path = Path(name)
         if name == "-":
-            yield from _spool_stream(sys.stdin.buffer, STANDARD_INPUT, read_errors)
+            yield from _spool_stream(sys.stdin.buffer, STANDARD_INPUT, read_errors, folders)
             continue
         if path.is_fifo():
             with path.open("rb") as pipe:
-                yield from _spool_stream(pipe, escape_unprintable(name), read_errors)
+                yield from _spool_stream(pipe, escape_unprintable(name), read_errors, folders)
             continue
-        yield from walk_sources(path, read_errors)
-        if (folder := path if path.is_dir() else path.parent) not in folders:
-            folders.add(folder)
+        yield from walk_sources(path, read_errors, folders)
+        if (folder := path if path.is_dir() else path.parent) not in parents:
+            parents.add(folder)
             yield from _find_parent_myid(folder)
 
 
@@ -49,7 +51,9 @@ def _find_parent_myid(folder: Path) -> Iterator[Source]:
         yield replace(source_from_file(myid_path), name=f"{escape_unprintable(str(folder))}/{MYID}")
 
 
-def _spool_stream(stream: BinaryIO, name: str, read_errors: list[str]) -> Iterator[Source]:
+def _spool_stream(
+    stream: BinaryIO, name: str, read_errors: list[str], folders: list[str]
+) -> Iterator[Source]:
     """Copy a stream to a temporary file, so that it can be read repeatedly, and yield the files in it.
 
     The copy is deleted when the process exits.
@@ -60,8 +64,10 @@ def _spool_stream(stream: BinaryIO, name: str, read_errors: list[str]) -> Iterat
     with path.open("wb") as file:
         shutil.copyfileobj(stream, file)
     path = path.rename(f"{path}{_detect_suffix(path)}")
-    for source in walk_sources(path, read_errors):
-        yield replace(source, name=source.name.replace(escape_unprintable(str(path)), name, 1))
+    spooled, found = escape_unprintable(str(path)), list[str]()
+    for source in walk_sources(path, read_errors, found):
+        yield replace(source, name=source.name.replace(spooled, name, 1))
+    folders += (each.replace(spooled, name, 1) for each in found)
 
 
 def _detect_suffix(path: Path) -> str:

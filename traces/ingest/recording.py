@@ -45,7 +45,7 @@ from zabcheck.traces.ingest.config_files import (
 )
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
-from zabcheck.traces.ingest.disk_images import DiskLayout, find_layout
+from zabcheck.traces.ingest.disk_images import DiskLayout, find_layouts
 from zabcheck.traces.ingest.inputs import expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
@@ -323,12 +323,13 @@ def open_recording(
     """
     names = list(dict.fromkeys(paths))
     read_errors: list[str] = []
+    folders: list[str] = []
     is_bundled = allow_bundled and refers_to_bundled(names)
-    sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors))
+    sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors, folders))
     may_lack_files = bool(read_errors)
     notes: list[str] = []
     read_disks: list[set[int]] = []
-    files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors)
+    files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors, folders)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
@@ -385,11 +386,12 @@ def open_recording(
     only_myid = (files.myids.keys() - files.disks.keys()).intersection(*read_disks)
     selection = select_sources(files)
     notes += selection.notes
-    layouts = {sid: find_layout(files, sid, read_errors) for sid in sorted({*files.disks, *only_myid})}
+    layouts = find_layouts(files, sorted({*files.disks, *only_myid}), read_errors)
     notes += (
-        f"{each.unread.removeprefix(root)} is not in the dataDir or dataLogDir of server {sid}, so it counts as a copy"
+        f"server {sid} {verb} read {folder.removeprefix(root)}"
         for sid, each in layouts.items()
-        if each.unread and each.unread in each.copies
+        for verb, folder in (("may not", each.unread), ("is assumed to", each.assumed))
+        if folder
     )
     recording = OpenRecording(
         files,

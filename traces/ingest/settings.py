@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, field
+from itertools import takewhile
+from operator import eq
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -11,11 +14,14 @@ from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
 
 DATA_FOLDER = "version-2"
+BACKUP_NAME_PATTERN = re.compile(
+    rf"(?:^|[-_.])(?:old|bak|backups?|orig|saved?|copy)(?![a-z])|^{DATA_FOLDER}.", re.IGNORECASE
+)
 
 
 class Folders(NamedTuple):
@@ -27,6 +33,16 @@ class Folders(NamedTuple):
     def locate(self, name: str) -> PurePosixPath:
         """Return the ``version-2`` in which the server reads the file with this name."""
         return (self.logs if name.startswith("log.") else self.data) / DATA_FOLDER
+
+
+def count_shared(one: Iterable[str], other: Iterable[str]) -> int:
+    """Return the number of leading components that two paths share."""
+    return sum(takewhile(bool, map(eq, one, other)))
+
+
+def measure_fit(folder: PurePosixPath, configured: Iterable[PurePosixPath]) -> int:
+    """Return how many trailing components a folder of the recording shares with one of the configured paths."""
+    return max((count_shared(folder.parts[::-1], each.parts[::-1]) for each in configured), default=0)
 
 
 def read_settings(source: Source) -> dict[str, str]:

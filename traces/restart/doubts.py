@@ -53,7 +53,7 @@ class TreeComparer:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
         self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
-        # The files of each disk that fails no digest but those of an incomplete leader.
+        # The files of each disk that fails no digest but those that another tree may have computed.
         self._cleared: set[frozenset[str]] = set()
 
     def mark_incomplete(self, found: Mapping[int, Disk], replaced: Collection[int]) -> dict[int, Disk]:
@@ -62,15 +62,18 @@ class TreeComparer:
         An incomplete disk stays usable, and so a choice, unless a complete one that is not ``replaced`` is as recent.
         """
         disks, trees = dict(found), self.compare(found.values())
-        if not trees.incomplete_servers:
-            return disks
-        cleared = trees.cleared_servers
-        self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
-        complete = [disks[sid] for sid in cleared - {*replaced} if disks[sid].is_sound]
+        if trees.difference_count:
+            accused = {each.server for each in trees.digest_mismatches if each.is_in_snapshot}
+            self._cleared = {
+                self._list_names([disks[each.server]])
+                for each in trees.replicas
+                if each.server not in accused
+            }
+        complete = [disks[sid] for sid in trees.cleared_servers - {*replaced} if disks[sid].is_sound]
         for sid in trees.incomplete_servers:
             if all(each.covered_or_logged_zxid < disks[sid].covered_or_logged_zxid for each in complete):
                 continue
-            lost = LoadFaults(tuple(each.path for each in trees.differences if sid in each.missing_on))
+            lost = LoadFaults(tuple(each.path for each in trees.differences))
             recovery = replace(disks[sid].recovery, damage=disks[sid].recovery.damage | lost)
             disks[sid] = replace(disks[sid], recovery=recovery)
         return disks

@@ -111,16 +111,20 @@ class _Planner:
                 unseen = doubts or unseen
         if not choices:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        reviving = {each.server for each in self._ensemble.replicas if each.has_discarded_write}
         folders = (self._ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         return replace(
             plan,
-            choices=tuple(
-                sorted(choices, key=lambda choice: (choice.source in reviving, choice.loss.path_count))
-            ),
+            choices=tuple(sorted(choices, key=self._rank_choice)),
             doubts=unseen,
             log_dirs=tuple(dict.fromkeys(self._writer.format_path(each.logs) for each in folders if each)),
         )
+
+    def _rank_choice(self, choice: Procedure) -> tuple[int, ...]:
+        """Put the smallest loss first, unless its tree revives a discarded write."""
+        trees = self._ensemble.replicas
+        is_odd = choice.source in trees.odd_servers
+        is_reviving = any(each.has_discarded_write for each in trees.replicas if each.server == choice.source)
+        return is_reviving, choice.loss.path_count, is_odd
 
     def _is_safe(self, result: RestartResult) -> bool:
         if result.limitations or result.is_harmful:

@@ -81,7 +81,7 @@ class StoppedEnsemble:
         found = self.reader.read_all()
         self._trees = TreeComparer(found.values(), trees)
         self.found = self._trees.mark_incomplete(found, (*what_if.wipe, *what_if.restore))
-        self.replicas = self._trees.compare(found.values()).replicas
+        self.replicas = self._trees.compare(found.values())
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)

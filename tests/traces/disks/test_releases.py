@@ -1,12 +1,17 @@
 """A server's release, and the operations that it does not apply."""
 
 import shutil
+from unittest.mock import patch
 
 import pytest
 
 import zabcheck
 from tests.traces.replica_files import Leader, encode_multi
 from tests.traces.restart.test_search import check, list_doubts
+from tests.traces.rules.test_replicas import write_complete_disks
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.rule_engine import Validator
+from zabcheck.traces.validate import export_recording
 
 JOBS = tuple(f"/jobs/b{number}" for number in range(10))
 
@@ -77,3 +82,29 @@ def test_the_rest_of_the_multi_is_omitted_unless_a_snapshot_has_it(has_snapshot,
     leader.write_snapshot(tmp_path, last if has_snapshot else 0)
     leader.write_log(tmp_path, [first, last])
     assert zabcheck.validate(tmp_path, "3.8.1").recoveries[0].faults.unapplied == paths
+
+
+@pytest.mark.parametrize("is_lost", [True, False])
+def test_an_older_snapshot_shows_what_a_rollback_has_lost_on_every_server(is_lost, tmp_path):
+    leader = Leader(has_digests=False)
+    multi = leader.commit(encode_multi([leader.create("/a"), leader.create("/b", kind="create2")]))
+    leader.start_epoch(multi)
+    if is_lost:
+        del leader.tree["/b"]
+    write_complete_disks(leader, tmp_path, [multi, later := leader.commit(leader.create("/c"))])
+    for home in tmp_path.iterdir():
+        leader.write_snapshot(home, later)
+    outcome = zabcheck.validate(tmp_path, "3.8.1")
+    assert {each.damage.unapplied for each in outcome.recoveries} == {("/b",) * is_lost}
+    assert (outcome.status == "diverged") == is_lost
+
+
+@pytest.mark.parametrize(("name", "release"), [("probed", "3.6.3"), ("upgraded", "3.9.5")])
+def test_an_event_file_names_the_last_release(name, release, recorded):
+    assert next(export_recording(open_recording([str(recorded / name)]))).release == release
+
+
+def test_the_rules_get_the_last_release(recorded):
+    with patch.object(Validator, "build_outcome", autospec=True, side_effect=Validator.build_outcome) as spy:
+        zabcheck.validate(recorded / "upgraded")
+    assert spy.call_args.args[0].members.release == "3.9.5"

@@ -10,6 +10,7 @@ from tests.traces.restart.test_search import check
 from tests.traces.rules.test_replicas import compare, create_nodes, write_complete_disks
 from zabcheck import validate
 from zabcheck.cli.main import main
+from zabcheck.traces.results.advice import AdviceKind
 
 BUGS = Path(__file__).parents[2] / "data/bugs"
 
@@ -19,6 +20,7 @@ BUGS = Path(__file__).parents[2] / "data/bugs"
     [
         ("background-snapshot", "diverged", [67, 67, 68], ()),
         ("clickhouse-stopped", "diverged", [2740, 2734, 2740], (2,)),
+        ("clickhouse-repaired", "healthy", [2740, 2740, 2740], ()),
         ("observer-master", "diverged", [6, 6, 6], ()),
         ("read-only", "healthy", [6, 6, 6], ()),
     ],
@@ -99,7 +101,7 @@ def test_a_server_that_missed_a_delete_does_not_make_the_others_incomplete(tmp_p
     write_complete_disks(leader, tmp_path, zxids)
     leader.write_snapshot(tmp_path / "s3", zxids[-1], leader.trees[zxids[1]] | leader.tree)
     result = compare(tmp_path)
-    assert (result.odd_servers, result.incomplete_servers) == ((3,), ())
+    assert (result.odd_servers, result.incomplete_servers) == ((3,), (3,))
 
 
 @pytest.mark.parametrize("options", [(), ("--redact",)], ids=["plain", "redacted"])
@@ -115,3 +117,76 @@ def test_an_event_file_has_the_status_of_its_recording(name, options, recorded, 
         source = target
     assert validate(source).status == expected
     assert (main(["validate", str(source)]) == 0) == (expected == "healthy")
+
+
+def test_the_digests_of_an_incomplete_leader_accuse_no_follower(recorded):
+    outcome = validate(recorded / "clickhouse-leading")
+    assert (outcome.status, {each.servers for each in outcome.problems}) == ("diverged", {(2,)})
+    assert (outcome.advice.kind, outcome.advice.server) == (AdviceKind.RESYNC_AFTER_FAILOVER, 2)
+
+
+@pytest.mark.parametrize(("is_logged", "incomplete"), [(True, (3,)), (False, ())])
+def test_the_logs_show_that_a_missing_znode_should_exist(is_logged, incomplete, tmp_path):
+    leader = Leader()
+    zxids = create_nodes(leader, "/lost", "/a", "/b")
+    for sid in (1, 2, 3):
+        tree = {path: node for path, node in leader.tree.items() if (sid, path) != (3, "/lost")}
+        leader.write_snapshot(tmp_path / f"s{sid}", zxids[-1], tree)
+        leader.write_log(tmp_path / f"s{sid}", zxids[not is_logged :])
+    result = compare(tmp_path)
+    assert (result.odd_servers, result.incomplete_servers) == ((3,), incomplete)
+
+
+def write_damaged_leader(folder, change, damaged, *, is_logged=True):
+    """Write disks on which the ``damaged`` servers lack some changes, and have computed the later digests."""
+    leader = Leader()
+    earlier = create_nodes(leader, "/a", "/a/old")
+    earlier += [leader.commit(getattr(leader, name)(*arguments)) for name, *arguments in change]
+    right, leader.tree = leader.tree, dict(leader.trees[earlier[1]])
+    wrong = dict(leader.tree)
+    later = create_nodes(leader, "/later")
+    write_ensemble(folder, [Server(files={"currentEpoch": b"1"})] * 3)
+    for sid in (1, 2, 3):
+        leader.trees[earlier[-1]] = wrong if sid in damaged else right
+        leader.write_snapshot(home := folder / f"s{sid}", earlier[-1])
+        leader.write_log(home, later)
+    if is_logged:
+        write_complete_disks(leader, folder, earlier)
+
+
+CHANGES = {
+    "creates": [("create", f"/a/{number}") for number in range(1001)],
+    "delete": [("delete", "/a/old")],
+    "data": [("set_data", "/a/old", b"new")],
+    "acl": [("set_acl", "/a/old", 1)],
+}
+
+
+@pytest.mark.parametrize("damaged", [(3,), (2, 3)], ids=str)
+@pytest.mark.parametrize("change", CHANGES)
+def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_path):
+    write_damaged_leader(tmp_path, CHANGES[change], damaged)
+    assert validate(tmp_path).replicas.incomplete_servers == damaged
+    assert check(tmp_path, transactions=0).plan.procedure.source == 1
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_without_those_logs_both_trees_are_choices(change, tmp_path):
+    write_damaged_leader(tmp_path, CHANGES[change], (3,), is_logged=False)
+    assert {choice.source for choice in check(tmp_path, transactions=0).plan.choices} == {1, 3}
+
+
+@pytest.mark.parametrize("change", ["creates", "delete", "data"])
+def test_later_digests_do_not_hide_damage_that_all_servers_share(change, tmp_path):
+    write_damaged_leader(tmp_path, CHANGES[change], (1, 2, 3))
+    assert validate(tmp_path).status == "diverged"
+
+
+def test_records_that_a_server_never_had_are_not_in_its_tree():
+    replicas = validate(BUGS / "overwritten-snapshot.tar.gz").replicas
+    assert ({each.znode_count for each in replicas.replicas}, replicas.incomplete_servers) == ({4}, ())
+
+
+def test_a_minority_with_the_last_copy_of_lost_writes_is_the_first_choice():
+    plan = check(BUGS.with_name("operators") / "full-disk-then-crash.tar.gz", release="3.9.5").plan
+    assert [choice.source for choice in plan.choices] == [2, 1]

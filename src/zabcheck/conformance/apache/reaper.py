@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 # Blocks until its standard input closes, which happens when the parent process exits.
 REAPER_SCRIPT = """
-import contextlib, os, subprocess, sys, time
+import contextlib, os, shutil, subprocess, sys, time
 
 def list_processes():
     if sys.platform != "linux":  # on Linux, a container may lack ps
@@ -30,15 +30,18 @@ for pause in (0, 1):  # scan twice, in case a JVM was just starting
         if os.path.basename(command.lstrip().partition(b" ")[0]) == b"java" and home in command:
             with contextlib.suppress(OSError):
                 os.kill(int(process), 9)
+if sys.argv[2:]:
+    shutil.rmtree(sys.argv[1], ignore_errors=True)
 """
 
 
 class OrphanReaper:
     """A watchdog that, if this process dies, kills every JVM with a path below ``folder`` on its command line."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, *, is_temporary: bool = False) -> None:
+        """If the folder ``is_temporary``, the watchdog then deletes it."""
         self._process = subprocess.Popen(  # noqa: S603 - runs a fixed script
-            [sys.executable, "-I", "-S", "-c", REAPER_SCRIPT, folder.resolve()],
+            [sys.executable, "-I", "-S", "-c", REAPER_SCRIPT, folder.resolve(), *["delete"] * is_temporary],
             stdin=subprocess.PIPE,
             start_new_session=True,
         )

@@ -45,6 +45,7 @@ MAIN_CLASS = "org.apache.zookeeper.server.ZooKeeperServerMain"
 # Paths are relative to the temporary folder.
 DEFAULT_FLAGS = (
     "-XX:-UsePerfData",
+    "-XX:+ExitOnOutOfMemoryError",
     "-Djava.io.tmpdir=.",
     "-Dlog4j.configuration=file:conf/log4j.properties",
     "-Dlog4j1.compatibility=true",
@@ -64,6 +65,7 @@ MIN_TIMEOUT_SECONDS = 300
 # The end of each output file that is searched for the cause of an exit.
 OUTPUT_BYTES = 1 << 18
 EXIT_MESSAGE = "exiting abnormally"
+UNCAUGHT_ERROR = re.compile(r'in thread "main"|Thread\[(?:#\d+,)?main,.*\] died')
 LOADER_FRAME = "ZKDatabase.loadDataBase"
 # Failures of this machine, which the loader may report like those of a file.
 LOCAL_FAILURE = re.compile(
@@ -96,6 +98,7 @@ class JarBuild:
                 home = Path(
                     resources.enter_context(tempfile.TemporaryDirectory(prefix="zabcheck-load-"))
                 ).resolve()
+                resources.enter_context(closing(OrphanReaper(home, is_temporary=True)))
                 _copy_files(request, home)
                 self._run(request, home, MIN_TIMEOUT_SECONDS + (size >> 20))
             except OSError as error:
@@ -122,7 +125,6 @@ class JarBuild:
         command = ["java", *DEFAULT_FLAGS, has_ttl, *self._arguments, *settings, MAIN_CLASS, str(config)]
         with ExitStack() as processes, (home / "output").open("wb") as output:
             with defer_preemption():  # also keeps the JVM from inheriting --max-memory
-                processes.enter_context(closing(OrphanReaper(home)))
                 java = subprocess.Popen(  # noqa: S603 - the user's own build and flags
                     command,
                     cwd=home,
@@ -135,7 +137,7 @@ class JarBuild:
             started = time.monotonic()
             while "Mode: standalone" not in ask(port, "srvr"):
                 # After an uncaught error, the server's other threads may keep the JVM running.
-                if java.poll() is not None or 'Exception in thread "main"' in _read_end(home / "output"):
+                if java.poll() is not None or UNCAUGHT_ERROR.search(_read_output(home)):
                     _kill(java)
                     raise self._explain_failure(request, home, java.returncode)
                 if (seconds := time.monotonic() - started) > timeout:

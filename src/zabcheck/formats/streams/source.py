@@ -110,7 +110,9 @@ def read_whole(source: Source, limit: InputLimit) -> bytes:
     raise UnreadableError(source.name, None, limit.describe_excess("the file"))
 
 
-def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source]:
+def walk_sources(
+    path: Path, unread: list[str] | None = None, folders: list[str] | None = None
+) -> Iterator[Source]:
     """Yield a source for each file at or under ``path``, in name order, and for each member of an archive.
 
     Files ending in ``.gz`` are decompressed on the fly. Nested archives are not expanded. Symbolic links are
@@ -118,18 +120,23 @@ def walk_sources(path: Path, unread: list[str] | None = None) -> Iterator[Source
     sockets are skipped.
 
     If ``unread`` is given, a corrupt archive or unreadable subdirectory appends a message to it instead of raising
-    `UnreadableError`, and the walk continues.
+    `UnreadableError`, and the walk continues. The name of each directory is appended to ``folders``.
     """
-    for name, file, size in _walk_files(path, unread):
+    folders = [] if folders is None else folders
+    for name, file, size in _walk_files(path, unread, folders):
         try:
-            yield from [_make_broken_link(name)] if size is None else _iter_file_sources(name, file, size)
+            yield from (
+                [_make_broken_link(name)] if size is None else _iter_file_sources(name, file, size, folders)
+            )
         except UnreadableError as error:
             if unread is None:
                 raise
             unread.append(str(error))
 
 
-def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Path, int | None]]:
+def _walk_files(
+    root: Path, unread: list[str] | None, folders: list[str]
+) -> Iterator[tuple[str, Path, int | None]]:
     """Yield (printable name, path, size) for each regular file and broken link, which has no size, depth first."""
     seen: set[tuple[int, int]] = set()
     stack = [(escape_unprintable(str(root)), root)]
@@ -157,16 +164,17 @@ def _walk_files(root: Path, unread: list[str] | None) -> Iterator[tuple[str, Pat
                 raise unreadable from error
             unread.append(str(unreadable))
             continue
+        folders.append(name)
         stack += [(f"{name}/{escape_unprintable(entry.name)}", entry) for entry in entries]
 
 
-def _iter_file_sources(name: str, path: Path, size: int) -> Iterator[Source]:
+def _iter_file_sources(name: str, path: Path, size: int, folders: list[str]) -> Iterator[Source]:
     """Yield the members of the file at ``path`` if it is an archive, else the file itself."""
     lower = name.lower()
     if lower.endswith(".zip"):
-        yield from _iter_zip_sources(name, path)
+        yield from _iter_zip_sources(name, path, folders)
     elif lower.endswith(ARCHIVE_SUFFIXES):
-        yield from _iter_tar_sources(name, path, size)
+        yield from _iter_tar_sources(name, path, size, folders)
     else:
         yield _make_source(name, size, partial(_open_regular_file, name, path))
 
@@ -236,7 +244,7 @@ def _make_member_name(archive: str, member: str) -> str:
     return f"{archive}/{escape_unprintable(member)}"
 
 
-def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
+def _iter_tar_sources(name: str, path: Path, size: int, folders: list[str]) -> Iterator[Source]:
     """Yield a source for each regular file in a tar archive. The members of a gzipped archive share one index."""
     index = None if name.lower().endswith(".tar") else GzipIndex()
 
@@ -262,6 +270,8 @@ def _iter_tar_sources(name: str, path: Path, size: int) -> Iterator[Source]:
                 if info.isreg():
                     member = _make_member_name(name, info.name)
                     sources.append(_make_source(member, info.size, partial(open_member, member, info)))
+                elif info.isdir():
+                    folders.append(_make_member_name(name, info.name))
                 if info.issym() or info.islnk():  # a hard link names its target from the root of the archive
                     links.add_link(info.name, f"/{info.linkname}" if info.islnk() else info.linkname)
                 else:
@@ -348,7 +358,7 @@ def _iter_tar_members(name: str, tar: _OwningTarFile) -> Iterator[tarfile.TarInf
         yield info
 
 
-def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
+def _iter_zip_sources(name: str, path: Path, folders: list[str]) -> Iterator[Source]:
     """Yield a source for each regular file in a zip archive, whose directory is parsed only once."""
 
     def open_member(member: str, info: zipfile.ZipInfo, progress: ReadProgress) -> BinaryIO:
@@ -377,6 +387,7 @@ def _iter_zip_sources(name: str, path: Path) -> Iterator[Source]:
         source = _make_source(member, info.file_size, partial(open_member, member, info))
         is_file = not info.filename.endswith("/") and (stat.S_IFMT(mode) == 0 or stat.S_ISREG(mode))
         sources += [source] * is_file
+        folders += [member.rstrip("/")] * info.filename.endswith("/")
         if stat.S_ISLNK(mode):
             with open_member(member, info, ReadProgress()) as stream:
                 links.add_link(info.filename, os.fsdecode(stream.read(MEMBER_NAME_LENGTH.maximum)))
