@@ -25,6 +25,7 @@ _SKIP_REASONS = {
     SkipReason.NO_SNAPSHOT: "no valid snapshot",
     SkipReason.INCOMPLETE_LOG: "transactions after the snapshot are missing or unreadable",
     SkipReason.NO_COMMON_ZXID: "no common zxid can be rebuilt",
+    SkipReason.OTHER_HISTORY: "its history omits transactions of another log",
     SkipReason.DAMAGED: "the running tree is damaged",
 }
 

@@ -309,8 +309,10 @@ class _Comparator:
             is_overfilled = plans[server].fills_gap(self._disks[server].logs) and any(
                 tree.mismatch and tree.mismatch.zxid == link.after for link in self._disks[server].links
             )
-            if is_overfilled or (not plans[server].deviates and self._may_lack_log_file(tree, verified)):
+            if not plans[server].deviates and self._may_lack_log_file(tree, verified):
                 self._skipped[server] = SkipReason.INCOMPLETE_LOG
+            elif is_overfilled:
+                self._skipped[server] = SkipReason.OTHER_HISTORY
         return [tree for server, tree in trees.items() if server not in self._skipped]
 
     def _read_digest(self, server: int, zxid: int) -> int | None:

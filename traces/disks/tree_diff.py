@@ -38,13 +38,13 @@ class TreeDiff(NamedTuple):
     difference_count: int
     differences: tuple[PathDifference, ...]
     odd_servers: tuple[int, ...]
-    paths: list[str]  # all that differ
+    paths: set[str]  # all that differ
     groups: list[list[int]]  # the servers with equal trees
 
 
 def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int], None]) -> TreeDiff:
     """Compare the `ReplicaTree.packed` of each server. ``report`` is called periodically with a count of znodes."""
-    paths = []
+    paths = set()
     # Two servers have the same class if they agree on all paths so far.
     classes = dict.fromkeys(trees, 0)
     known_partitions: set[tuple[int, ...]] = set()
@@ -52,7 +52,7 @@ def diff_trees(trees: Mapping[int, Mapping[str, bytes]], report: Callable[[int],
         copies = [_extract_fields(path, tree.get(path)) for tree in trees.values()]
         if not any(partition := tuple(map(copies.index, copies))):
             continue
-        paths.append(path)
+        paths.add(path)
         if partition not in known_partitions:
             known_partitions.add(partition)
             refined = list(zip(classes.values(), partition, strict=True))

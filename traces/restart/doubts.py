@@ -87,7 +87,9 @@ class TreeComparer:
         distinct = {self._list_names([disk]): disk for disk in disks}.values()
         names = self._list_names(distinct)
         for compared, result in self._results.items():
-            if names == compared or (names < compared and not result.is_diverged):
+            if names == compared or (
+                names < compared and not (result.is_diverged or _list_other_histories(result))
+            ):
                 return result
         with_snapshot = [disk for disk in distinct if disk.covered_zxid]
         from_log = sorted(
@@ -114,6 +116,8 @@ class TreeComparer:
                 each.server for each in trees.digest_mismatches
             }
             yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted(servers)), f"the tree at {trees.zxid}")
+        elif others := _list_other_histories(trees):
+            yield Doubt(DoubtKind.DIFFERENT_DATA, others, "their histories")
         elif trees.unfinished:
             yield Doubt(DoubtKind.UNFINISHED, detail=trees.unfinished)
         elif any(each.reason is not SkipReason.EMPTY for each in trees.skipped):
@@ -125,6 +129,10 @@ class TreeComparer:
                 if older.snapshot_end <= newer.last_zxid and not self._may_precede(older, newer):
                     detail = f"the znodes created up to {older.covered_or_logged_zxid:#x}"
                     yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted({older.server, newer.server})), detail)
+
+
+def _list_other_histories(trees: ReplicaComparison) -> tuple[int, ...]:
+    return tuple(each.server for each in trees.skipped if each.reason is SkipReason.OTHER_HISTORY)
 
 
 def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Doubt]:

@@ -148,7 +148,7 @@ def test_every_kind_of_advice_has_harmless_text(kind, golden):
         Advice(
             kind,
             server=1,
-            peers=(2, 3),
+            peers=(2, 3) * (kind is not AdviceKind.PRESERVE_DIVERGED_REPLICAS),
             addresses=("zk-2:3888", "zk-3:3888"),
             length=3000088,
             files=("log.1",) * (kind is AdviceKind.MOVE_FILES_ASIDE),

@@ -166,7 +166,8 @@ CHANGES = {
 @pytest.mark.parametrize("change", CHANGES)
 def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], damaged)
-    assert validate(tmp_path).replicas.incomplete_servers == damaged
+    outcome = validate(tmp_path)
+    assert outcome.replicas.incomplete_servers == outcome.advice.peers == damaged
     assert check(tmp_path, transactions=0).plan.procedure.source == 1
 
 
