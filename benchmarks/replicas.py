@@ -82,6 +82,8 @@ def check_results(runs: dict[str, list[Run]], *, is_generated: bool) -> None:
         json.loads(run.output) for name in runs if name != LOADER for run in runs[name]
     ]
     # Later releases add keys.
+    for result in results:
+        result["replicas"] = {key: result["replicas"][key] for key in results[0]["replicas"]}
     if any(result[key] != results[0][key] for result in results for key in COMPARED_KEYS):
         sys.exit("the results differ")
     replicas = results[0]["replicas"]

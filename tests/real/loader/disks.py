@@ -21,7 +21,7 @@ from zabcheck.traces.ingest.recording import open_recording
 
 def compare_disk(path, sid, jars):
     """Return the outcome, which is in capitals if the account is wrong, and its details."""
-    build = JarBuild(jars)
+    build = JarBuild(jars, ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Djute.maxbuffer=16000000"])
     recording = open_recording([str(path)], build.release)
     files = recording.layouts[sid].files
     # A standalone server reads no epoch file, and has no peer.
