@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from zabcheck.traces.disks.directory_loads import DirectoryLoads
-    from zabcheck.traces.disks.real_loads import RealBuild
+    from zabcheck.traces.disks.real_loads import RealBuild, RealLoad
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
@@ -162,21 +162,7 @@ class _Build:
             return predicted
         load = self.loads.load_with(self.real, self.server, directory)
         if load.error or load.zxid != lenient.zxid:
-            # The error names no file. A repair tries it without an empty last log, or else an older snapshot.
-            empty = next((log.name for log in directory.logs[-1:] if log.damage and not log.runs), None)
-            problem = (
-                f"fails with {load.error}"
-                if load.error
-                else f"loads it up to {load.zxid:#x}, not {lenient.zxid}"
-            )
-            failure, reason = (
-                StartFailure.LOG if empty else StartFailure.REJECTED,
-                f"version-2: the build {problem}",
-            )
-            failed = replace(
-                lenient, zxid=None, failure=failure, file=empty or lenient.snapshot, reason=reason
-            )
-            return failed if predicted.starts else predicted
+            return _reject(lenient, directory, load) if predicted.starts else predicted
         # The faults that need a leader's DIFF or TRUNC remain predictions.
         faults, snapshot = self._add_faults(lenient, directory).faults, directory.newest_valid_snapshot
         if faults and snapshot and load.is_complete:
@@ -223,6 +209,15 @@ class _Build:
         return replace(recovery, is_certain=recovery.is_certain and is_certain)
 
 
+def _reject(expected: Recovery, directory: DataDirectory, load: RealLoad) -> Recovery:
+    """Return a failure that only the build shows. A repair then omits an empty last log, or else the snapshot."""
+    problem = f"fails with {load.error}" if load.error else f"loads up to {load.zxid:#x}, not {expected.zxid}"
+    failed = replace(expected, zxid=None, reason=f"version-2: the build {problem}")
+    if empty := next((log.name for log in directory.logs[-1:] if log.damage and not log.runs), None):
+        return replace(failed, failure=StartFailure.LOG, file=empty)
+    return replace(failed, failure=StartFailure.REJECTED, file=expected.snapshot)
+
+
 def _with_faults(recovery: Recovery, *possible: LoadFaults) -> Recovery:
     """Return the recovery with the faults of each build that the server may run."""
     name, faults = recovery.snapshot, reduce(or_, possible)
@@ -255,12 +250,11 @@ def _find_damage(
         damage |= replace(loads.predict(zxids[-1], get_loader(build.release)), failed_at=None)
     if history and history.is_serving and not is_stopped and (running := find_release(history)):
         damage |= loads.find_unapplied(zxids[-1], running, may_catch_up=False)
+    last = max([zxids[-1], *(run[1] for log in directory.logs for run in log.runs)])
+    is_covered = all((each.event.digest_zxid or 0) <= last for each in directory.snapshots)
+    older = next((each for each in zxids[:-1] if is_logged_since(directory, each)), last)
     # A rollback needs an election, so an ensemble with one epoch on its disks does not pay for the search.
-    epoch = max(
-        get_epoch(each) for each in (zxids[-1], *(run[1] for log in directory.logs for run in log.runs))
-    )
-    older = next((each for each in zxids[:-1] if is_logged_since(directory, each)), None)
-    if build.release and older is not None and max(get_epoch(older), 1) < epoch:
+    if build.release and is_covered and max(get_epoch(older), 1) < get_epoch(last):
         damage |= loads.find_stored_omissions(older, zxids[-1], build.release)
     return damage
 

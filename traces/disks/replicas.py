@@ -340,8 +340,8 @@ class _Comparator:
         diff = diff_trees(packed, _make_reporter(report_progress, "comparing the trees", "znodes"))
         history = History(zxid, self._epoch_links)
         incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server))
-        # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
         is_own = self.substituted.isdisjoint(packed.keys() - incomplete)
+        # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
         if not (is_own and all(self._stays_within(history, tree) for tree in trees)):
             incomplete = ()
         if not diff.difference_count:

@@ -26,12 +26,15 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.traces.disks.replay_plan import History
     from zabcheck.traces.disks.tree_diff import TreeDiff
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
+
+# These identify the last create, change of data and change of ACL.
+LOGGED_FIELDS = {"czxid", "mzxid", "aversion"}
 
 
 def find_incomplete_servers(
@@ -47,7 +50,7 @@ def find_incomplete_servers(
         if each.missing_on or each.fields != ("cversion",) or each.path not in parents
     ]
     # No transaction explains other data under the same Stat.
-    if not changed or any(each.fields and {"mzxid", "aversion"}.isdisjoint(each.fields) for each in changed):
+    if not changed or any(each.fields and LOGGED_FIELDS.isdisjoint(each.fields) for each in changed):
         return ()
     stats = [
         {
@@ -56,30 +59,42 @@ def find_incomplete_servers(
         }
         for group in diff.groups
     ]
+    created = {path: min(stat.czxid for own in stats if (stat := own[path])) for path in stats[0]}
+    first = min(stat.mzxid for own in stats for stat in own.values() if stat)
+    if (logged := _read_last_changes(created, _select_suffix(history, first, runs))) is None:
+        return ()
+    is_all_logged = all(
+        each.path in logged and logged[each.path].keys() >= {*each.fields} & LOGGED_FIELDS for each in changed
+    )
+    is_only_missing = not any(each.fields for each in differences)
     is_right = [
-        not any(each.fields for each in differences)
-        and all(_has_applied_creates(tree, own) for tree in trees.values())
+        all(_agrees(own[path], fields) for path, fields in logged.items())
+        and (
+            is_all_logged
+            or (is_only_missing and all(_has_applied_creates(tree, own) for tree in trees.values()))
+        )
         for own in stats
     ]
-    if not any(is_right):
-        first = min(stat.mzxid for own in stats for stat in own.values() if stat)
-        logged = _read_last_changes(stats[0].keys(), _select_suffix(history, first, runs))
-        is_right = [all(_agrees(stat, logged.get(path)) for path, stat in own.items()) for own in stats]
     return (
         tuple(sorted(trees.keys() - diff.groups[is_right.index(True)])) if is_right.count(True) == 1 else ()
     )
 
 
+def shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:
+    """Return whether the parent of a missing znode names its create as the last change to its children."""
+    parent = tree.get(get_parent_path(path))
+    # Before ZOOKEEPER-3145, the end of a session may leave no pzxid.
+    return parent is not None and unpack_node(parent).stat.pzxid == stat.czxid and not stat.ephemeral_owner
+
+
 def _has_applied_creates(tree: Mapping[str, bytes], stats: Mapping[str, StatPersisted | None]) -> bool:
-    """Return whether each parent in a tree names the create of a missing child as the last change to its children."""
+    """Return whether all the znodes exist, and each parent that lacks some in ``tree`` shows a lost child."""
     is_proven: dict[str, bool] = {}
     for path, stat in stats.items():
         if stat is None:
             return False
-        if path not in tree and (packed := tree.get(parent := get_parent_path(path))):
-            # Before ZOOKEEPER-3145, the end of a session may leave no pzxid.
-            is_last = unpack_node(packed).stat.pzxid == stat.czxid and not stat.ephemeral_owner
-            is_proven[parent] = is_proven.get(parent, False) or is_last
+        if path not in tree and (parent := get_parent_path(path)) in tree:
+            is_proven[parent] = is_proven.get(parent, False) or shows_lost_child(tree, path, stat)
     return all(is_proven.values())
 
 
@@ -94,8 +109,14 @@ def _select_suffix(history: History, first: int, runs: Sequence[LogRun]) -> list
     return segments
 
 
-def _read_last_changes(paths: Collection[str], segments: Sequence[LogSegment]) -> dict[str, dict[str, int]]:
-    """Return the fields of the Stat that the transactions determine for these znodes; no field for a deleted one."""
+def _read_last_changes(
+    created: Mapping[str, int], segments: Sequence[LogSegment]
+) -> dict[str, dict[str, int]] | None:
+    """Return the fields of the Stat that the transactions determine for some znodes; no field for a deleted one.
+
+    ``created`` has the lowest czxid of each in any tree. The result is ``None`` if a znode is created again without a
+    delete, since its leader may have lost the first one.
+    """
     changes: dict[str, dict[str, int]] = {}
     with suppress(UnreadableError):
         for zxid, payload in read_segments(segments):
@@ -110,21 +131,21 @@ def _read_last_changes(paths: Collection[str], segments: Sequence[LogSegment]) -
                         for path, each in changes.items()
                         if not each or "czxid" in each
                     }
-                for path in filter(paths.__contains__, list_changed_paths([part])):
+                for path in filter(created.__contains__, list_changed_paths([part])):
                     if isinstance(part, SetDataTxn):
                         changes.setdefault(path, {})["mzxid"] = zxid
                     elif isinstance(part, SetAclTxn):
                         changes.setdefault(path, {})["aversion"] = part.version
                     elif isinstance(part, CreateTxn):
+                        if created[path] < zxid and changes.get(path) != {}:
+                            return None
                         owner = {"ephemeral_owner": txn.session} if part.ephemeral else {}
                         changes[path] = {"czxid": zxid, "mzxid": zxid, "aversion": 0, **owner}
                     else:
                         changes[path] = {}
         return changes
-    return {}
+    return None
 
 
-def _agrees(stat: StatPersisted | None, logged: Mapping[str, int] | None) -> bool:
-    if logged is None or (stat is None) == bool(logged):
-        return False
-    return all(getattr(stat, name) == value for name, value in logged.items())
+def _agrees(stat: StatPersisted | None, logged: Mapping[str, int]) -> bool:
+    return bool(stat) == bool(logged) and all(getattr(stat, name) == value for name, value in logged.items())

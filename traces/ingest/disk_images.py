@@ -178,6 +178,8 @@ class _Matcher:
         root = _get_root(folder)
         if self._is_backup(folder) or self._has_empty_rival(folder, [each.data for each in self._configured]):
             return True
+        if not self._has_myid(folder) and any(map(self._has_myid, self._usable)):
+            return True
         if self._fit_data_dir(root):
             return folder == root and self._has_myid(folder)  # the version-2 is missing
         if (

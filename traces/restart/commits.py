@@ -57,4 +57,6 @@ def may_be_committed(
     if quorums.contains_quorum(later) or any(get_epoch(disk.last_zxid) > epoch for disk in witnesses):
         # An established epoch has discarded it. If that kept nothing at all, its servers had probably lost their disks.
         return is_unrelated
-    return quorums.contains_quorum(voters - {disk.server for disk in witnesses})
+    # If only backups have the range, the disks have been restored, and witness nothing.
+    is_only_in_backups = all(disk.kind is DiskKind.RESTORED for disk in holders)
+    return is_only_in_backups or quorums.contains_quorum(voters - {disk.server for disk in witnesses})

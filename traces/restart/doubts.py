@@ -12,7 +12,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.readers.disks.data_dir import scan_snapshot, sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.recovery import LoadFaults
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.restart.disks import WhatIf
 
 
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
@@ -56,20 +57,19 @@ class TreeComparer:
         # The files of each disk that fails no digest but those that another tree may have computed.
         self._cleared: set[frozenset[str]] = set()
 
-    def mark_incomplete(self, found: Mapping[int, Disk], replaced: Collection[int]) -> dict[int, Disk]:
+    def mark_incomplete(self, found: Mapping[int, Disk], what_if: WhatIf) -> dict[int, Disk]:
         """Return the disks with the damage that only their comparison shows, which later comparisons then respect.
 
-        An incomplete disk stays usable, and so a choice, unless a complete one that is not ``replaced`` is as recent.
+        An incomplete disk stays usable, and so a choice, unless a complete one that is not replaced is as recent.
         """
         disks, trees = dict(found), self.compare(found.values())
-        if trees.difference_count:
+        cleared = set(trees.cleared_servers)
+        complete = [disks[sid] for sid in cleared - {*what_if.wipe, *what_if.restore} if disks[sid].is_sound]
+        # The difference itself prevents a pass, unless a server stays down.
+        if trees.difference_count and not what_if.down:
             accused = {each.server for each in trees.digest_mismatches if each.is_in_snapshot}
-            self._cleared = {
-                self._list_names([disks[each.server]])
-                for each in trees.replicas
-                if each.server not in accused
-            }
-        complete = [disks[sid] for sid in trees.cleared_servers - {*replaced} if disks[sid].is_sound]
+            cleared = {each.server for each in trees.replicas} - accused
+        self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
         for sid in trees.incomplete_servers:
             if all(each.covered_or_logged_zxid < disks[sid].covered_or_logged_zxid for each in complete):
                 continue
@@ -150,7 +150,9 @@ def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterat
 
 
 def _find_last_zxid(files: Sequence[Source]) -> int:
-    named = max((zxid for zxid, _ in sort_by_zxid(files, "snapshot") if get_counter(zxid)), default=0)
+    snapshots = sort_by_zxid(files, "snapshot")
+    ends = (scan_snapshot(source).trailer.digest_zxid or 0 for _, source in snapshots[-1:])
+    named = max(filter(get_counter, (*dict(snapshots), *ends)), default=0)
     segments = select_segments([log for _, log in sort_by_zxid(files, "log")], named)
     return max((each.last for each in segments), default=named)
 

@@ -111,6 +111,10 @@ class _Planner:
                 unseen = doubts or unseen
         if not choices:
             return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
+        trees, what_if = self._ensemble.replicas, self._ensemble.what_if
+        has_complete = trees.cleared_servers.difference(what_if.wipe, what_if.restore)
+        if has_complete and all(choice.source in trees.incomplete_servers for choice in choices):
+            return replace(plan, doubts=(Doubt(DoubtKind.DAMAGED_TREE, trees.incomplete_servers),))
         folders = (self._ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         return replace(
             plan,

@@ -80,7 +80,7 @@ class StoppedEnsemble:
         self.reader = DiskReader(recording, histories, real_build)
         found = self.reader.read_all()
         self._trees = TreeComparer(found.values(), trees)
-        self.found = self._trees.mark_incomplete(found, (*what_if.wipe, *what_if.restore))
+        self.found = self._trees.mark_incomplete(found, what_if)
         self.replicas = self._trees.compare(found.values())
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
@@ -96,7 +96,20 @@ class StoppedEnsemble:
 
     def are_in_conflict(self, disks: Sequence[Disk]) -> bool:
         """Return whether equal zxids may have different data, other than through known damage."""
-        whole = [disk for disk in disks if not (disk.recovery.damage or disk.recovery.lacks_transactions)]
+        trees = self.replicas
+        # Despite its own damage, such a disk may have the only copy of a znode or of its data.
+        holders = {
+            sid
+            for each in trees.differences
+            if each.missing_on or "mzxid" in each.fields
+            for group in each.groups
+            for sid in group
+        }.difference(trees.incomplete_servers)
+        whole = [
+            disk
+            for disk in disks
+            if disk.server in holders or not (disk.recovery.damage or disk.recovery.lacks_transactions)
+        ]
         return any(compare_logs(disks)) or any(self._trees.check(whole))
 
     def build_problem(self, disks: Mapping[int, Disk]) -> RestartProblem:

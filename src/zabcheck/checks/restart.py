@@ -169,7 +169,13 @@ def _read_backup(sid: int, path: str) -> Sequence[Source]:
             f"--restore: '{path}' has no data directory of server {sid}",
             hint="name the directory that has the backup's version-2",
         )
-    return disks.get(sid) or next(iter(disks.values()))
+    layout = backup.layouts[sid if sid in disks else min(disks)]
+    if layout.unread in layout.copies:
+        raise UsageError(
+            f"--restore: {layout.unread} is not in the dataDir or dataLogDir of the backup's zoo.cfg",
+            hint="put the backup's snapshots, logs and epoch files into one folder",
+        )
+    return layout.files
 
 
 def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:

@@ -150,7 +150,8 @@ class JarBuild:
                     f"ZooKeeper {self.release} is loading the disk of server {request.server}, {seconds:.0f} s"
                 )
                 time.sleep(POLL_SECONDS)
-        _require_buffer(request, _read_output(home))
+        if request.is_intact:
+            _require_buffer(request, _read_output(home))
 
     def _explain_failure(self, request: LoadRequest, home: Path, status: int) -> Exception:
         """Return `RejectedDiskError` only if the server has logged that its loader threw an exception."""
@@ -193,7 +194,7 @@ def _read_output(home: Path) -> str:
 
 
 def _require_buffer(request: LoadRequest, output: str) -> None:
-    if request.is_intact and (length := re.search(r"Unreasonable length = (\d+)", output)):
+    if length := re.search(r"Unreasonable length = (\d+)", output):
         raise UsageError(
             f"--jars: the disk of server {request.server} has a record of {length[1]} bytes, above jute.maxbuffer",
             hint="pass the servers' own limit, as --jvm-flags=-Djute.maxbuffer=N",

@@ -125,7 +125,8 @@ void load_node(Tree *tree, const SnapshotNode *node) {
 
 static void create(Tree *tree, const Operation *operation, u64 zxid, u64 time) {
     Node *existing = find_node(tree, operation->path);
-    if (existing) remove_node(tree, existing);
+    bool is_kept = existing && (i64)get64(existing->packed + CZXID) < (i64)zxid;
+    if (existing && !is_kept) remove_node(tree, existing);
     Node *parent = find_node(tree, get_parent_key(operation->path));
     if (!parent) return;
     u32 old_cversion = get32(parent->packed + CVERSION);
@@ -135,6 +136,7 @@ static void create(Tree *tree, const Operation *operation, u64 zxid, u64 time) {
         put64(parent->packed + PZXID, zxid);
         update_digest(tree, parent);
     }
+    if (is_kept) return;
     u8 stat[STAT_SIZE] = {0};
     put64(stat + CZXID, zxid);
     put64(stat + MZXID, zxid);
