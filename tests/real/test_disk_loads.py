@@ -173,3 +173,8 @@ def test_a_gate_asks_the_present_build_each_time(multis, tmp_path, monkeypatch):
         Path("lib").unlink(missing_ok=True)
         Path("lib").symlink_to(require_build(build))
         assert main(["gate", "gate.toml"]) == status
+
+
+def test_a_separate_jvm_flag_gets_a_hint(capsys):
+    assert main(["check", "restart", "--from", "lost-volume", "--jvm-flags", "-Xmx1g"]) == 2
+    assert "--jvm-flags=-Xmx8g" in capsys.readouterr().err

@@ -154,7 +154,9 @@ class CommandParser(argparse.ArgumentParser):
 
     def error(self, message: str) -> NoReturn:
         """Raise a `UsageError` instead of printing the usage and exiting."""
-        raise UsageError(message.removeprefix("argument "), hint=self._help_hint)
+        # argparse takes a separate value with a leading dash for an option.
+        hint = "join the value with =, as in --jvm-flags=-Xmx8g" if "--jvm-flags:" in message else None
+        raise UsageError(message.removeprefix("argument "), hint=hint or self._help_hint)
 
     def _check_value(self, action: argparse.Action, value: Any) -> None:
         """Reject an invalid choice. For a long list, suggest only the closest match."""

@@ -466,3 +466,10 @@ def test_error_leaves_all_files_unchanged(zabcheck, hosts, arguments):
     assert [(path.name, path.read_text()) for path in Path().iterdir() if path.is_file()] == [
         ("old.tar.gz", "earlier")
     ]
+
+
+def test_the_marker_lists_the_disks_that_were_read(zabcheck, hosts):
+    (hosts / "zk1/logs/zookeeper.log").write_text("")
+    (hosts / "zk3/stopped").touch()
+    assert zabcheck("collect", "--kubectl", *MEMBERS, *OPTIONS).status == 3
+    assert json.loads(read_archive()[MARKER])["read_disks"] == [1, 2]
