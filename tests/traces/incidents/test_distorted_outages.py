@@ -40,9 +40,10 @@ def recordings(tmp_path_factory):
             archive.extractall(root)
         if (root / "recording").exists():  # the folder of `collect`
             (root / "recording").rename(root / path.name.partition(".")[0])
-    for folder in (root / "ensembles").iterdir():  # an archive of several recordings
-        folder.rename(root / f"ensembles-{folder.name}")
-    (root / "ensembles").rmdir()
+    for name in ("ensembles", "disks"):  # archives of several recordings
+        for folder in (root / name).iterdir():
+            folder.rename(root / f"{name}-{folder.name}")
+        (root / name).rmdir()
     for path in ARCHIVES.iterdir():
         if path.name.endswith(".zip"):
             with path.open("rb") as stream, ZipFile(stream) as archive:
