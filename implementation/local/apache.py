@@ -31,6 +31,7 @@ __all__ = [
     "detect_release",
     "ensemble_of",
     "find_installed_jar_dir",
+    "list_logging_flags",
     "prepare_server_command",
     "require_java",
     "write_logging_config",
@@ -72,16 +73,21 @@ DEBIAN_JAR_DIR = Path("/usr/share/java")
 EXTRA_SETTINGS = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 
 
+def list_logging_flags(conf_dir: str) -> list[str]:
+    """Return the JVM flags that select the files of `write_logging_config`."""
+    return [
+        f"-Dlog4j.configuration=file:{conf_dir}/log4j.properties",
+        f"-Dlogback.configurationFile={conf_dir}/logback.xml",
+        "-Dzookeeper.jmx.log4j.disable=true",
+        "-Dlog4j1.compatibility=true",  # lets log4j 2 read a log4j 1 configuration
+    ]
+
+
 def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Path]) -> list[str]:
     """Return the command line that runs ``QuorumPeerMain``. ``conf_dir`` holds the logging configuration."""
     java = ["java", "-Xmx160m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
     options = ["-Djava.net.preferIPv4Stack=true", "-Dzookeeper.preAllocSize=64"]
-    options += [
-        f"-Dlog4j.configuration=file:{conf_dir}/log4j.properties",
-        f"-Dlogback.configurationFile={conf_dir}/logback.xml",
-        "-Dzookeeper.jmx.log4j.disable=true",
-    ]
-    options += ["-Dlog4j1.compatibility=true"]  # lets log4j 2 read a log4j 1 configuration
+    options += list_logging_flags(conf_dir)
     classpath = ":".join(map(str, jars))  # jars only: a directory would disable class data sharing
     return [
         *java,

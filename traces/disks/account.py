@@ -21,7 +21,7 @@ from zabcheck.traces.disks.replay_plan import find_links
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
-from zabcheck.traces.readers.disks.log_index import LogSegment, index_logs
+from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import Recovery, StartFailure
@@ -94,14 +94,10 @@ class Disk:
         """Whether the server has had data or an epoch, but has no logged transaction."""
         return not self.runs and bool(self.last_zxid or self.current_epoch)
 
-    def select_segments(self, first: int, last: int) -> list[LogSegment]:
-        segments = (LogSegment(run, max(run.first, first), min(run.last, last)) for run in self.runs)
-        return [each for each in segments if each.first <= each.last]
-
     def build_tree(self, acl_table: AclTable | None = None) -> Mapping[str, bytes]:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
         snapshot = next((file for file in self.files if file.basename == self.snapshot_name), None)
-        segments = self.select_segments(self.snapshot_zxid + 1, self.last_zxid)
+        segments = clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid)
         return build_trees(TreeInput(snapshot, segments), acl_table=acl_table)[0].tree.packed
 
     def measure_longest_record(self) -> int:

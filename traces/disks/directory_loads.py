@@ -18,7 +18,7 @@ from zabcheck.traces.disks.record_types import list_unapplied_paths
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.replica_rebuild import starts_at_empty_tree
 from zabcheck.traces.disks.tree_diff import list_different_paths
-from zabcheck.traces.readers.disks.data_dir import scan_snapshot, sort_by_zxid
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable
 from zabcheck.traces.results.recovery import LoadFaults
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.real_loads import RealBuild, RealLoad
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.ingest.recording import OpenRecording
-    from zabcheck.traces.readers.disks.data_dir import SnapshotScan
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
 
 # The damage of a restart shows in the snapshot after it. Each comparison may read two snapshots in Python.
@@ -55,13 +54,10 @@ class DirectoryLoads:
         self._logs, *self._peer_logs = (
             [log for _, log in sort_by_zxid(each, "log")] for each in (files, *peers)
         )
-        self._scans, self._redact = recording.snapshot_scans, recording.redact_znode_path
+        self._scan, self._redact = recording.scan_snapshot, recording.redact_znode_path
         self._recording = recording
         self._replays: dict[int, Replay | None] = {}
         self.find_unapplied = cache(self._find_unapplied)
-
-    def _scan(self, source: Source) -> SnapshotScan:
-        return self._scans.get(source) or self._scans.setdefault(source, scan_snapshot(source))
 
     def _find(self, zxid: int) -> Source:
         copies = [source for each, source in self._snapshots if each == zxid]

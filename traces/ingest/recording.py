@@ -268,6 +268,12 @@ class OpenRecording:
         """Return the files of each server's disk, if it has any, without those of copies."""
         return {sid: layout.files for sid, layout in self.layouts.items() if layout.files}
 
+    def scan_snapshot(self, source: Source) -> data_dir.SnapshotScan:
+        """Return the scan of a snapshot, which is read only once."""
+        if source not in self.snapshot_scans:
+            self.snapshot_scans[source] = data_dir.scan_snapshot(source)
+        return self.snapshot_scans[source]
+
     def find_folders(self, sid: int) -> Folders | None:
         """Return the paths of a server's folders on its host, if the recording shows them."""
         servers = (*self.ensemble.voters, *self.ensemble.observers) if self.ensemble else ()

@@ -12,7 +12,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.readers.disks.data_dir import scan_snapshot, sort_by_zxid
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.recovery import LoadFaults
@@ -139,7 +139,7 @@ def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterat
     """Yield a doubt for the copy that is furthest ahead of all disks, unless a later epoch has been established."""
     newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
     ends = [
-        (_find_last_zxid(files), sid, folder)
+        (_find_last_zxid(recording, files), sid, folder)
         for sid, layout in recording.layouts.items()
         for folder, files in layout.copies.items()
     ]
@@ -149,9 +149,9 @@ def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterat
         yield Doubt(DoubtKind.LATER_COPY, (sid,), folder)
 
 
-def _find_last_zxid(files: Sequence[Source]) -> int:
+def _find_last_zxid(recording: OpenRecording, files: Sequence[Source]) -> int:
     snapshots = sort_by_zxid(files, "snapshot")
-    ends = (scan_snapshot(source).trailer.digest_zxid or 0 for _, source in snapshots[-1:])
+    ends = (recording.scan_snapshot(source).trailer.digest_zxid or 0 for _, source in snapshots[-1:])
     named = max(filter(get_counter, (*dict(snapshots), *ends)), default=0)
     segments = select_segments([log for _, log in sort_by_zxid(files, "log")], named)
     return max((each.last for each in segments), default=named)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import transactions
 from zabcheck.traces.disks.wrong_replicas import shows_lost_child
-from zabcheck.traces.readers.disks.log_index import LogSegment, read_segments
+from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
@@ -21,7 +21,7 @@ def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> It
     """Yield the znodes that the transactions changed. Where no log has them all, the holders' trees show some."""
     unlogged = []
     for each in ranges:
-        logged = (disk.select_segments(each.first, each.last) for disk in disks)
+        logged = (clip_runs(disk.runs, each.first, each.last) for disk in disks)
         for _, payload in read_segments(segments := max(logged, key=_count_records)):
             report_progress("planning the recovery")
             txn = transactions.decode_txn(payload, "a transaction")

@@ -79,10 +79,13 @@ def select_segments(logs: Sequence[Source], after: int, until: int | None = None
     until = 2**64 if until is None else until
     names = [parse_zxid_from_name(log.basename, "log") or 0 for log in logs]
     needed = logs[max(bisect_right(names, after) - 1, 0) : bisect_right(names, until)]
-    segments = (
-        LogSegment(run, max(run.first, after + 1), min(run.last, until))
-        for run in index_logs(needed, lambda _: report_progress("indexing transaction logs"))
-    )
+    runs = index_logs(needed, lambda _: report_progress("indexing transaction logs"))
+    return clip_runs(runs, after + 1, until)
+
+
+def clip_runs(runs: Iterable[LogRun], first: int, last: int) -> list[LogSegment]:
+    """Return the parts of the runs from ``first`` to ``last``, inclusive."""
+    segments = (LogSegment(run, max(run.first, first), min(run.last, last)) for run in runs)
     return [segment for segment in segments if segment.first <= segment.last]
 
 

@@ -24,6 +24,7 @@ from zabcheck.formats.streams.source import CHUNK_SIZE, escape_unprintable, sour
 from zabcheck.implementation.local.apache import (
     JAVA_EXCEPTION,
     describe_missing_class,
+    list_logging_flags,
     require_java,
     write_logging_config,
 )
@@ -47,10 +48,7 @@ DEFAULT_FLAGS = (
     "-XX:-UsePerfData",
     "-XX:+ExitOnOutOfMemoryError",
     "-Djava.io.tmpdir=.",
-    "-Dlog4j.configuration=file:conf/log4j.properties",
-    "-Dlog4j1.compatibility=true",
-    "-Dlogback.configurationFile=conf/logback.xml",
-    "-Dzookeeper.jmx.log4j.disable=true",
+    *list_logging_flags("conf"),
 )
 CONFIG = f"""\
 dataDir=./data
