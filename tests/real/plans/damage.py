@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+import struct
+import zlib
 from typing import TYPE_CHECKING
 
-from tests.real.diagnosis.disk import FILE_HEADER_SIZE, FRAME, read_log
+from tests.real.diagnosis.disk import FILE_HEADER_SIZE, FRAME, get_zxid, read_content, read_log
 
 if TYPE_CHECKING:
     import random
@@ -13,6 +15,9 @@ if TYPE_CHECKING:
     from tests.real.diagnosis.cluster import Server
 
 BACKUP_NAME = "backup"
+RECENT_NAME = "recent"  # has a backup of each server, usually from the last epoch
+END_MARK = b"\0\0\0\1/"
+ACL_AND_STAT_SIZE = 68
 
 
 def tear_last_record(server: Server, rng: random.Random) -> str:
@@ -55,4 +60,36 @@ def restore(server: Server, _rng: random.Random) -> str:
     return "all"
 
 
-WEIGHTS = {tear_last_record: 5, spoil_epoch_files: 4, lose_logs: 3, wipe: 3, restore: 1}
+def restore_recent(server: Server, _rng: random.Random) -> str:
+    server.restore(server.home.with_name(RECENT_NAME) / server.home.name)
+    return "all"
+
+
+def set_aside(server: Server, rng: random.Random) -> str:
+    """Rename the folders, and usually put the recent backup in their place."""
+    for folder in (server.data_dir, server.log_dir):
+        if folder.exists() and not folder.with_name("version-2.bak").exists():
+            folder.rename(folder.with_name("version-2.bak"))
+    return restore_recent(server, rng) if rng.random() < 0.8 else "left empty"
+
+
+def lose_znode(server: Server, path: str) -> None:
+    """Remove a leaf from the newest snapshot, as a faulty replay does. The snapshot loses its digest too."""
+    snapshot = server.list_snapshots()[-1]
+    content, name = read_content(snapshot), struct.pack(">i", len(path)) + path.encode()
+    before, _, rest = content[: content.index(END_MARK, content.index(name))].partition(name)
+    body = before + rest[4 + max(struct.unpack_from(">i", rest)[0], 0) + ACL_AND_STAT_SIZE :] + END_MARK
+    snapshot.unlink()
+    sealed = body + struct.pack(">q", zlib.adler32(body)) + END_MARK
+    snapshot.with_name(f"snapshot.{get_zxid(snapshot):x}").write_bytes(sealed)
+
+
+WEIGHTS = {
+    tear_last_record: 3,
+    spoil_epoch_files: 2,
+    lose_logs: 2,
+    wipe: 3,
+    restore: 1,
+    restore_recent: 4,
+    set_aside: 4,
+}

@@ -80,6 +80,29 @@ def serve_from_empty_quorum(scenario: Scenario) -> None:
         server.start()
 
 
+def let_damaged_server_lead(scenario: Scenario) -> None:
+    """Restart all servers, one of them without a znode. With equal logs, the highest id wins."""
+    cluster = scenario.cluster
+    damaged, *others = sorted(cluster.voters, key=lambda server: -server.sid)
+    while len(damaged.list_snapshots()) < 3:
+        scenario.write(60)
+    time.sleep(1)
+    cluster.kill_all()
+    damage.lose_znode(damaged, next(iter(scenario.workload.acknowledged)))
+    for server in (damaged, *others[: len(others) // 2]):
+        server.start()
+    scenario.note(f"server {damaged.sid}, leader {cluster.wait_for_leader().sid}")
+    for server in cluster.servers:
+        if not server.process:
+            server.start()
+    scenario.write(60)
+
+
+def back_up_each(scenario: Scenario) -> None:
+    for server in scenario.cluster.servers:
+        server.back_up(scenario.cluster.folder / damage.RECENT_NAME / server.home.name)
+
+
 def let_voters_lag(scenario: Scenario) -> None:
     cluster = scenario.cluster
     running = [server for server in cluster.voters if server.process]
@@ -97,7 +120,11 @@ def run_until_power_fails(scenario: Scenario, migration) -> list[Server]:
     scenario.pick_voter().back_up(cluster.folder / damage.BACKUP_NAME)
     chosen = rng.sample(ROUTINE_STEPS, rng.choice((0, 1, 1)))
     chosen += [migration] if migration else [serve_from_empty_quorum] * (rng.random() < 0.08)
-    chosen += [let_voters_lag] * (rng.random() < 0.7)
+    if not migration and rng.random() < 0.3:
+        scenario.begin(let_damaged_server_lead.__name__)
+        let_damaged_server_lead(scenario)
+        chosen = [steps.purge_running_servers] * (rng.random() < 0.5)
+    chosen += [back_up_each] + [let_voters_lag] * (rng.random() < 0.7)
     with scenario.workload.keep_busy(cluster, WRITES_PER_SECOND):
         for step in chosen:
             scenario.begin(step.__name__)
@@ -121,7 +148,7 @@ def main(job: Job) -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     job.prepare_loopback()
     rng = random.Random(f"plan {job.plan.seed}")
-    migration = rng.choice(MIGRATIONS) if rng.random() < 0.25 else None
+    migration = rng.choice(MIGRATIONS) if rng.random() < 0.15 else None
     cluster = Cluster(
         job.scratch,
         list(job.ports),
