@@ -252,11 +252,11 @@ RESTART: Keys = (
 
 # traces/results/plan.py
 
-PLAN_OPERATION: Keys = ("server", "path", "target", "files", "size")
-PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count")
+PLAN_OPERATION: Keys = ("server", "path", "target", "files", "size", "accepted_epoch", "checksum", "archive")
+PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count", "min_znode_count")
 PLAN_LOSS: Keys = (
     *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
-    *(JsonKey("after", is_text=True), "avoided_by"),
+    *(JsonKey("after", is_text=True), "avoided_by", JsonKey("revived", ZXID_RANGE)),
 )
 
 # model/zookeeper/catalog/bugs.py

@@ -12,11 +12,11 @@ from zabcheck.reports.text.plan import (
     describe_loss,
     describe_steps,
     introduce_procedure,
-    list_commands,
     list_decision_fields,
     list_plan_assumptions,
     list_procedures,
 )
+from zabcheck.reports.text.plan_commands import list_commands
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import print_with_prefix
 from zabcheck.reports.tty.summary import Field, print_fields
@@ -30,12 +30,13 @@ LABEL_WIDTH = len("Undecided")
 
 
 def print_plan(console: Console, plan: RecoveryPlan, *, is_verbose: bool = False) -> None:
-    """Print a plan. Unless it is verbose, only the first choice has its steps."""
+    """Print a plan. Unless it is verbose, only the first procedure has its steps."""
     print_fields(console, [Field(*each) for each in list_decision_fields(plan)], LABEL_WIDTH)
     procedures = list_procedures(plan)
     for procedure in procedures if is_verbose else procedures[:1]:
         label, text = introduce_procedure(plan, procedure)
-        others = " (`--verbose` has the other choices)" * (len(procedures) > 1 and not is_verbose)
+        hidden = "the other choices" if plan.choices else "a plan for pods that start together"
+        others = f" (`--verbose` has {hidden})" * (len(procedures) > 1 and not is_verbose)
         print_fields(console, [Field(label, text + others)], LABEL_WIDTH)
         for number, (sentence, lines) in enumerate(describe_steps(procedure.steps), 1):
             text = f"{sentence[0].upper()}{sentence[1:]}{':' if lines else '.'}"
@@ -53,7 +54,12 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         return None
     return {
         **(_serialize_procedure(plan.procedure) if plan.procedure else {"steps": [], "loss": None}),
-        "choices": [{"source": each.source, **_serialize_procedure(each)} for each in plan.choices],
+        "alternative": plan.alternative and _serialize_procedure(plan.alternative),
+        "ignored_copies": list(plan.ignored_copies),
+        "choices": [
+            {"source": each.source, "folder": each.folder, **_serialize_procedure(each)}
+            for each in plan.choices
+        ],
         "doubts": [serialize(doubt, json_keys.DOUBT) for doubt in plan.doubts],
         "assumptions": list_plan_assumptions(plan),
     }

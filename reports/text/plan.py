@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.reports.text.advice import format_advice, format_servers
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.load_faults import format_paths
+from zabcheck.reports.text.plan_commands import list_commands
 from zabcheck.reports.text.restart import (
     describe_doubts,
     describe_remedies,
@@ -35,24 +36,6 @@ class StepText(NamedTuple):
         return f"{self.sentence}: {', '.join(lines)}" if self.lines else self.sentence
 
 
-def format_command(kind: StepKind, operation: Operation, *, may_be_absent: bool = False) -> str | None:
-    """Return the shell command that performs an operation on its server, if one suffices."""
-    path, target = operation.path, operation.target or ""
-    if kind is StepKind.TRUNCATE:
-        return shlex.join(["truncate", "-s", str(operation.size), path])
-    if kind is StepKind.MOVE_FILES:
-        return shlex.join(["mv", *(f"{path}/{name}" for name in operation.files), target])
-    if kind is StepKind.SET_ASIDE:
-        return f"test ! -e {shlex.quote(path)} || " * may_be_absent + shlex.join(["mv", path, target])
-    return None
-
-
-def list_commands(step: Step) -> list[str | None]:
-    """Return the command of each operation. They have the same form, so that servers with equal paths share one."""
-    may_be_absent = not all(each.files for each in step.operations)
-    return [format_command(step.kind, each, may_be_absent=may_be_absent) for each in step.operations]
-
-
 def describe_steps(steps: Sequence[Step]) -> list[StepText]:
     starts = [step for step in steps if step.kind is StepKind.START]
     started = {sid for step in starts for sid in step.servers}
@@ -64,14 +47,16 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
             return StepText(_describe_backup(step, is_alone=is_alone))
         if step.kind is StepKind.VERIFY:
             result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
-            count = f"Node count: {step.znode_count:,}, less expired ephemerals"
+            count = f"Node count: {step.znode_count:,}"
+            if step.min_znode_count not in (None, step.znode_count):
+                count += f", or at least {step.min_znode_count:,} after ephemerals expire"
             return StepText(f"wait until `echo srvr | nc HOST PORT` shows {result} {count}")
         if step.kind is not StepKind.START:
             return _describe_change(step, servers)
         if step is not starts[0]:
-            return StepText(f"when srvr shows a leader, start {servers}")
+            return StepText(f"when srvr shows a Mode on each started server, start {servers}")
         stopped = sorted({*steps[0].servers} - started)
-        order = ", in any order" * (len(step.servers) > 1)
+        order = ", and no other yet" if starts[1:] else ", in any order" * (len(step.servers) > 1)
         return StepText(
             f"start {servers}{order}" + f"; keep {format_servers(stopped)} stopped" * bool(stopped)
         )
@@ -89,35 +74,63 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
     return f"stop all servers, keep them stopped, and back up {folders} on each{relative}"
 
 
-def _describe_change(step: Step, servers: str) -> StepText:
-    origin = "the backup" if step.source is None else f"server {step.source}"
-    sentence = {
-        StepKind.TRUNCATE: f"on {servers}, cut off the torn last record",
-        StepKind.MOVE_FILES: f"on {servers}, move the faulty files out of version-2",
-        StepKind.SET_ASIDE: f"on {servers}, set the data aside",
-    }.get(
-        step.kind,
-        f"copy these folders from {origin} to {servers}, with the same file owner; each needs its own myid and zoo.cfg",
+def _summarize_change(step: Step, servers: str) -> str:
+    operations = step.operations
+    if step.kind is StepKind.TRUNCATE:
+        return f"on {servers}, cut off the torn last record"
+    if step.kind is StepKind.MOVE_FILES:
+        parts = {
+            "move the faulty files out of version-2": any(each.files for each in operations),
+            "raise acceptedEpoch, so that no epoch is used twice": any(
+                each.accepted_epoch for each in operations
+            ),
+        }
+        return f"on {servers}, {', and '.join(filter(parts.get, parts))}"
+    if step.kind is StepKind.SET_ASIDE and any(each.checksum for each in operations):
+        return (
+            f"on {servers}{' in turn' * (len(step.servers) > 1)}, verify the copy and exchange it for the old data; "
+            "if that fails, start no server, and copy again or get a new plan"
+        )
+    if step.kind is StepKind.SET_ASIDE:
+        return f"on {servers}, set the data aside; keep or write the myid"
+    if operations[0].archive:
+        return "on this machine, unpack the backup"
+    origin = "this machine" if step.source is None else f"server {step.source}"
+    is_compressed = any(
+        name.startswith("log.") and name.endswith(".gz") for each in operations for name in each.files
     )
-    sids_by_line: dict[str, list[int]] = defaultdict(list)
+    return (
+        f"copy these files from {origin} to {servers}, owned by ZooKeeper's user"
+        f"{', and decompress log.*.gz' * is_compressed}; each server needs its own myid and zoo.cfg"
+    )
+
+
+def _describe_change(step: Step, servers: str) -> StepText:
+    sids_by_line: dict[str, set[int]] = defaultdict(set)
     for operation, command in zip(step.operations, list_commands(step), strict=True):
-        sids_by_line[command or _describe_copy(operation, step)].append(operation.server)
+        sids_by_line[command or _describe_copy(operation, step)].add(operation.server)
     lines = [
-        (f"{format_servers(sids)}: " * (len(sids) < len(step.servers)), line)
+        (f"{format_servers(sorted(sids))}: " * (len(sids) < len(step.servers)), line)
         for line, sids in sids_by_line.items()
     ]
-    return StepText(sentence, lines)
+    return StepText(_summarize_change(step, servers), lines)
 
 
 def _describe_copy(operation: Operation, step: Step) -> str:
     """Return the source and the target. If a folder is split between two targets, say which files go there."""
     path, target = shlex.quote(operation.path), shlex.quote(operation.target or "")
+    if not operation.files:
+        return f"no file to {target}, but create it"
+    if operation.is_partial:
+        return f"only {shlex.join(operation.files)} in {path} to {target}"
     parts = [
-        each for each in step.operations if (each.server, each.path) == (operation.server, operation.path)
+        each
+        for each in step.operations
+        if each.files and (each.server, each.path) == (operation.server, operation.path)
     ]
     if len(parts) > 1:
         return f"{'' if operation.files[0].startswith('log.') else 'all but '}log.* in {path} to {target}"
-    return path if path == target else f"{path} to {target}"
+    return f"{path}/* to {target}"
 
 
 def describe_loss(loss: Loss) -> str:
@@ -135,15 +148,23 @@ def describe_loss(loss: Loss) -> str:
         holders = format_servers(sorted({sid for each in loss.ranges for sid in each.holders}))
         text = f"{count} of {holders} ({format_ranges(loss.ranges)}), which changed {paths or 'no znode'}"
         if not any(each.may_be_committed for each in loss.ranges):
-            text += " (not committed, unless a disk was restored)"
-        parts.append(
-            text + f"; to avoid that, start {format_servers(loss.avoided_by)} first" * bool(loss.avoided_by)
-        )
+            text += ", and which a later epoch has discarded"
+        parts.append(text)
     if loss.torn:
         parts.append("the torn record, which no disk has intact, and which may have been acknowledged")
     if loss.after is not None:
         parts.append(f"any write after zxid {loss.after}, in whole or in part")
+    if loss.revived:
+        count = format_count(sum(each.count for each in loss.revived), "transaction")
+        revival = f"keeps {count} ({format_ranges(loss.revived)}) that a later epoch may have discarded"
+        return (
+            f"{'; '.join(parts)}; it also {revival}" if parts else f"nothing that was supplied, but {revival}"
+        )
     return "; ".join(parts)
+
+
+def _name_source(choice: Procedure) -> str:
+    return f"the copy {choice.folder}" if choice.folder else f"the data of server {choice.source}"
 
 
 def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
@@ -153,27 +174,36 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Undecided", describe_doubts(plan.doubts, plan.restart.disks)
         yield "Action", f"{remedies}; start no server yet".removeprefix("; ")
     elif plan.choices:
-        yield (
-            "Action",
-            "no usable disk has everything, so decide which to keep; restart the clients afterwards",
-        )
+        first = plan.choices[0]
+        reason = "a copy is ahead of every disk" if first.folder else "no usable disk has everything"
+        reason = "a later epoch may omit writes" if first.loss.revived and not first.loss.ranges else reason
+        decision = "which to keep" if plan.choices[1:] else "whether to accept this"
+        yield "Action", f"{reason}, so decide {decision}; restart the clients afterwards"
     for choice in plan.choices if len(plan.choices) > 1 or not plan.doubts else ():
-        yield f"Keep {choice.source}", f"loses {describe_loss(choice.loss)}"
+        loss = f"loses {describe_loss(choice.loss) or 'nothing that was supplied'}"
+        yield ("Keep copy", f"{choice.folder} {loss}") if choice.folder else (f"Keep {choice.source}", loss)
+    if plan.ignored_copies:
+        yield (
+            "Not used",
+            f"a later epoch omits the last writes in {format_paths(plan.ignored_copies)}; keep those files",
+        )
 
 
 def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, str]:
     """Return the line above the steps, which says when they apply and what they lose."""
     loss = describe_loss(procedure.loss)
+    if procedure is plan.alternative:
+        return "Or", "if the servers can only start together, as pods do"
     if plan.doubts:
-        kept = f"; it keeps server {procedure.source}" * (len(plan.choices) > 1)
+        kept = f"; it keeps {_name_source(procedure)}" * (len(plan.choices) > 1)
         return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
     if plan.choices:
-        return "Plan", f"to keep the data of server {procedure.source}"
+        return "Plan", f"to keep {_name_source(procedure)}"
     return "Plan", f"may lose {loss}" if loss else "keeps every transaction that some disk has"
 
 
 def list_procedures(plan: RecoveryPlan) -> Sequence[Procedure]:
-    return (plan.procedure,) if plan.procedure else plan.choices
+    return [*filter(None, (plan.procedure, plan.alternative)), *plan.choices]
 
 
 def list_plan_assumptions(plan: RecoveryPlan) -> list[str]:
@@ -181,7 +211,7 @@ def list_plan_assumptions(plan: RecoveryPlan) -> list[str]:
     texts = (
         text
         for procedure in list_procedures(plan)
-        for text in list_disk_assumptions(procedure.search, plan.release)
+        for text in list_disk_assumptions(procedure.search, plan.release, procedure.loss.ranges)
     )
     return [*dict.fromkeys(texts)]
 

@@ -95,7 +95,14 @@ _DOUBTS = {
         "no zoo.cfg shows the dataDir of {servers}",
         "put one zoo.cfg into its folder",
     ),
-    DoubtKind.HARMFUL_ORDER: ("the search confirms no such start", "omit --first and the what-if options"),
+    DoubtKind.HARMFUL_ORDER: (
+        "the search confirms no start that keeps everything",
+        "omit --first and the what-if options",
+    ),
+    DoubtKind.REJECTED_PLAN: (
+        "the last check has rejected the planned steps, which {detail}",
+        "back up all data directories, and report this as a bug in zabcheck",
+    ),
 }
 # Replaces the text of `DoubtKind.UNSEEN_COMMITS` if all its servers lack their logs.
 _MISSING_LOGS = (
@@ -213,14 +220,20 @@ def _count(ranges: Sequence[ZxidRange]) -> int:
     return sum(each.count for each in ranges)
 
 
-def list_disk_assumptions(result: RestartResult, release: str) -> Iterator[str]:
-    """Yield the conditions on the recording on which the result of a search depends."""
-    if any(not each.may_be_committed for order in result.orders for each in order.dropped):
+def list_disk_assumptions(
+    result: RestartResult, release: str, dropped: Sequence[ZxidRange] | None = None
+) -> Iterator[str]:
+    """Yield the conditions on the recording on which a search depends, or a plan that gives up only ``dropped``."""
+    if dropped is None:
+        dropped = [each for order in result.orders for each in order.dropped]
+    if any(not each.may_be_committed for each in dropped):
         yield "no disk was restored"
         yield "no voter was removed"
     yield "no server served during or after collection"
     if result.only_myid:
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
+    if result.moved_logs:
+        yield f"the last transaction logs of {format_servers(result.moved_logs)} are in the copies"
     if result.is_config_given:
         yield "each server that starts has the server.N lines of the given zoo.cfg"
     if result.is_release_assumed:

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 
 
 FINGERPRINT_SIZE = 8
+PARTIAL_KINDS = (DiskKind.EMPTY, DiskKind.WIPED, DiskKind.MISSING, DiskKind.OLDER, DiskKind.DAMAGED)
 
 
 @dataclass(frozen=True, eq=False)
@@ -66,6 +67,7 @@ class Disk:
     repair: tuple[str, ...] = ()
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
+    is_combined: bool = False  # whether the snapshot and the logs are from different disks
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)
@@ -94,11 +96,21 @@ class Disk:
         """Whether the server has had data or an epoch, but has no logged transaction."""
         return not self.runs and bool(self.last_zxid or self.current_epoch)
 
+    @property
+    def is_whole(self) -> bool:
+        """Whether nothing suggests that the server had more transactions than the files show, besides a torn one."""
+        return (self.repaired or self).kind not in PARTIAL_KINDS and not (
+            self.lacks_logs or self.recovery.lacks_transactions
+        )
+
+    @property
+    def snapshot(self) -> Source | None:
+        return next((file for file in self.files if file.basename == self.snapshot_name), None)
+
     def build_tree(self, acl_table: AclTable | None = None) -> Mapping[str, bytes]:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
-        snapshot = next((file for file in self.files if file.basename == self.snapshot_name), None)
         segments = clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid)
-        return build_trees(TreeInput(snapshot, segments), acl_table=acl_table)[0].tree.packed
+        return build_trees(TreeInput(self.snapshot, segments), acl_table=acl_table)[0].tree.packed
 
     def measure_longest_record(self) -> int:
         """Return the length in bytes of the longest record, which is the second half of its fingerprint."""
@@ -139,6 +151,12 @@ class DiskReader:
             ):
                 disks[sid] = replace(disk, kind=DiskKind.OLDER)
         return disks
+
+    def read_repaired(self, server: int, files: Sequence[Source], kind: DiskKind) -> Disk:
+        """Return the disk from files that the server does not have yet, after any repair. A sound one has this kind."""
+        disk = self._add_repaired(self.read(server, files, is_changed=True))
+        disk = disk.repaired or disk
+        return replace(disk, kind=kind) if disk.is_sound else disk
 
     def _add_repaired(self, disk: Disk) -> Disk:
         """Return the disk with the sound one that results from cutting off a torn record and moving files aside."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import gzip
+import re
 import shutil
 import sys
 import zlib
@@ -22,6 +23,12 @@ if TYPE_CHECKING:
 STANDARD_INPUT = "standard input"
 # (offset, magic bytes, file suffix)
 ARCHIVE_SIGNATURES = ((0, b"\x1f\x8b", ".gz"), (0, b"PK\x03\x04", ".zip"), (257, b"ustar", ".tar"))
+UNFINISHED_PATTERN = re.compile(r"\.new-z[0-9a-f]{5}/")
+
+
+def name_unfinished(name: str, checksum: str) -> str:
+    """Return the name of a folder that a recovery plan fills. It may be incomplete, so no recording includes it."""
+    return f"{name}.new-z{checksum[:5]}"
 
 
 def expand_inputs(

@@ -46,7 +46,7 @@ from zabcheck.traces.ingest.config_files import (
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
 from zabcheck.traces.ingest.disk_images import DiskLayout, find_layouts
-from zabcheck.traces.ingest.inputs import expand_inputs
+from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME, infer_members
@@ -334,6 +334,9 @@ def open_recording(
     sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors, folders))
     may_lack_files = bool(read_errors)
     notes: list[str] = []
+    if unfinished := {each for each in sources if UNFINISHED_PATTERN.search(each.name)}:
+        sources = [each for each in sources if each not in unfinished]
+        notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
     read_disks: list[set[int]] = []
     files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors, folders)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):

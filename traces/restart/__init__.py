@@ -8,13 +8,18 @@ collect its values, which are then grouped by the first quorum.
 `disks`      the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart
 `commits`    the ranges that may be committed
+`copies`     the folders that no server reads, and logs with another disk's snapshot
+`epochs`     the epochs that were used or established
 `setup`      configurations and files that do not allow a search
 `doubts`     data that does not allow a search, or a pass
 `problem`    the scope of the model ``restart``
 `search`     the start orders in its outcomes
-`planner`    the repairs and copies after which no order does harm
+`fates`      what a plan must keep, and what must not return
+`planner`    the start order, repairs and copies that achieve this
 `steps`      those changes, with the servers' real paths
 `losses`     the znodes that they give up
+`replay`     the disks after the steps
+`last_check` whether those disks, in each permitted order, keep what they must
 ===========  ==============================================================================
 
 May import `rules` and the layers below it, the model, and the checker.

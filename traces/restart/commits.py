@@ -16,6 +16,19 @@ if TYPE_CHECKING:
     from zabcheck.traces.restart.ranges import Span
 
 
+def shows_commit(
+    zxid: int, holders: Sequence[Disk], quorums: QuorumVerifier, *, upgrades_sessions: bool | None
+) -> bool:
+    """Return whether the disks that have a transaction suggest its commit."""
+    sids = frozenset(disk.server for disk in holders)
+    # An observer receives only commits, and an established epoch commits all that precedes it.
+    is_followed = any(get_epoch(disk.last_zxid) > get_epoch(zxid) for disk in holders)
+    if quorums.contains_quorum(sids) or not sids <= quorums.voters or is_followed:
+        return True
+    tails = (disk.tail.list_records(zxid - 1, disk.last_zxid) for disk in holders)
+    return any(suggests_commit(tail, upgrades_sessions=upgrades_sessions) for tail in tails)
+
+
 def may_be_committed(
     span: Span,
     holders: Sequence[Disk],
@@ -36,12 +49,7 @@ def may_be_committed(
         upgrades_sessions: whether local sessions can be upgraded, if a zoo.cfg shows that.
     """
     sids, voters = frozenset(disk.server for disk in holders), quorums.voters
-    # An observer receives only commits, and an established epoch commits all that precedes it.
-    is_followed = any(get_epoch(disk.last_zxid) > get_epoch(span.first) for disk in holders)
-    if quorums.contains_quorum(sids) or not sids <= voters or is_followed:
-        return True
-    tails = (disk.tail.list_records(span.first - 1, disk.last_zxid) for disk in holders)
-    if any(suggests_commit(tail, upgrades_sessions=upgrades_sessions) for tail in tails):
+    if shows_commit(span.first, holders, quorums, upgrades_sessions=upgrades_sessions):
         return True
     # An intact disk shows that its server did not acknowledge the range, unless it may be a backup of an older epoch,
     # or its last record is torn.

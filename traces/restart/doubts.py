@@ -8,12 +8,10 @@ from itertools import combinations, product, starmap
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
-from zabcheck.traces.readers.disks.log_index import select_segments
 from zabcheck.traces.restart.losses import may_precede
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
@@ -54,33 +52,31 @@ class TreeComparer:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
         self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
-        # The files of each disk that fails no digest but those that another tree may have computed.
-        self._cleared: set[frozenset[str]] = set()
+        # The snapshot of each disk that fails no digest but those that another tree may have computed.
+        self._cleared: set[Source | None] = set()
 
     def mark_incomplete(self, found: Mapping[int, Disk], what_if: WhatIf) -> dict[int, Disk]:
-        """Return the disks with the damage that only their comparison shows, which later comparisons then respect.
-
-        An incomplete disk stays usable, and so a choice, unless a complete one that is not replaced is as recent.
-        """
-        disks, trees = dict(found), self.compare(found.values())
+        """Return the disks with the damage that only their comparison shows, which later comparisons then respect."""
+        trees = self.compare(found.values())
         cleared = set(trees.cleared_servers)
-        complete = [disks[sid] for sid in cleared - {*what_if.wipe, *what_if.restore} if disks[sid].is_sound]
         # The difference itself prevents a pass, unless a server stays down.
         if trees.difference_count and not what_if.down:
             accused = {each.server for each in trees.digest_mismatches if each.is_in_snapshot}
             cleared = {each.server for each in trees.replicas} - accused
-        self._cleared = {self._list_names([disks[sid]]) for sid in cleared}
-        for sid in trees.incomplete_servers:
-            if all(each.covered_or_logged_zxid < disks[sid].covered_or_logged_zxid for each in complete):
-                continue
-            lost = LoadFaults(tuple(each.path for each in trees.differences))
-            recovery = replace(disks[sid].recovery, damage=disks[sid].recovery.damage | lost)
-            disks[sid] = replace(disks[sid], recovery=recovery)
-        return disks
+        self._cleared = {found[sid].snapshot for sid in cleared}
+        lost = LoadFaults(tuple(each.path for each in trees.differences))
+
+        def mark(disk: Disk) -> Disk:
+            recovery = replace(disk.recovery, damage=disk.recovery.damage | lost)
+            return replace(disk, recovery=recovery, repaired=disk.repaired and mark(disk.repaired))
+
+        return {sid: mark(disk) if sid in trees.incomplete_servers else disk for sid, disk in found.items()}
 
     @staticmethod
     def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
-        return frozenset(file.name for disk in disks for file in disk.files)
+        return frozenset(
+            file.name for disk in disks for file in disk.files if file.basename != ACCEPTED_EPOCH
+        )
 
     def compare(self, disks: Iterable[Disk]) -> ReplicaComparison:
         """Compare disks whose logs agree. Those without a transaction in their snapshot need one replay."""
@@ -95,15 +91,17 @@ class TreeComparer:
         from_log = sorted(
             (disk for disk in distinct if not disk.covered_zxid), key=lambda disk: disk.last_zxid
         )
-        files: dict[int, Sequence[Source]] = {}
+        chosen: dict[int, Disk] = {}
         for disk in (*with_snapshot, *from_log[-1:]) if with_snapshot else ():
-            # A server may appear twice: with its disk, and with a backup.
-            files[~disk.server if disk.server in files else disk.server] = disk.files
-        result = compare_replicas(files) if files else ReplicaComparison()
+            # A server may appear several times: with its disk, a backup and copies.
+            chosen[-len(chosen) if disk.server in chosen else disk.server] = disk
+        result = (
+            compare_replicas({sid: disk.files for sid, disk in chosen.items()})
+            if chosen
+            else ReplicaComparison()
+        )
         mismatches = (
-            each
-            for each in result.digest_mismatches
-            if frozenset(file.name for file in files[each.server]) not in self._cleared
+            each for each in result.digest_mismatches if chosen[each.server].snapshot not in self._cleared
         )
         result = self._results[names] = replace(result, digest_mismatches=tuple(mismatches))
         return result
@@ -133,28 +131,6 @@ class TreeComparer:
 
 def _list_other_histories(trees: ReplicaComparison) -> tuple[int, ...]:
     return tuple(each.server for each in trees.skipped if each.reason is SkipReason.OTHER_HISTORY)
-
-
-def list_later_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Doubt]:
-    """Yield a doubt for the copy that is furthest ahead of all disks, unless a later epoch has been established."""
-    newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
-    ends = [
-        (_find_last_zxid(recording, files), sid, folder)
-        for sid, layout in recording.layouts.items()
-        for folder, files in layout.copies.items()
-    ]
-    zxid, sid, folder = max(ends, default=(0, 0, ""))
-    later = frozenset(disk.server for disk in disks if disk.current_epoch > get_epoch(zxid))
-    if zxid > newest and not recording.members.is_quorum(later):
-        yield Doubt(DoubtKind.LATER_COPY, (sid,), folder)
-
-
-def _find_last_zxid(recording: OpenRecording, files: Sequence[Source]) -> int:
-    snapshots = sort_by_zxid(files, "snapshot")
-    ends = (recording.scan_snapshot(source).trailer.digest_zxid or 0 for _, source in snapshots[-1:])
-    named = max(filter(get_counter, (*dict(snapshots), *ends)), default=0)
-    segments = select_segments([log for _, log in sort_by_zxid(files, "log")], named)
-    return max((each.last for each in segments), default=named)
 
 
 def list_limitations(
@@ -204,5 +180,9 @@ def list_limitations(
 def _may_hide_commits(disk: Disk) -> bool:
     """Return whether the server may have logged transactions that its files do not show, besides a torn one."""
     disk = disk.repaired or disk
+    directory = disk.directory
+    # Logs without a dataDir, as between the renames of a plan, hide no more than an empty disk.
+    if disk.runs and not (directory.snapshots or directory.epochs):
+        return any(log.damage and log.damage.fault not in ("empty", "blank") for log in directory.logs)
     is_unreadable = disk.recovery.lacks_transactions or not (disk.recovery.starts or disk.recovery.faults)
     return disk.kind is DiskKind.MISSING or disk.lacks_logs or is_unreadable

@@ -1,10 +1,11 @@
-"""Reads the znodes of single disks, to find those that a plan gives up."""
+"""Reads the znodes of single disks, to find those that a plan keeps or gives up."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import transactions
+from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.traces.disks.wrong_replicas import shows_lost_child
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
@@ -15,6 +16,21 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.results.restart import ZxidRange
+
+
+def count_znodes(disk: Disk, release: str) -> tuple[int, int]:
+    """Return the ``Node count`` of a server on this disk, at first and after all that can expire has been deleted."""
+    tree, lasting = disk.build_tree(), set[str]()
+    # An ephemeral, container or TTL znode has an owner. The latter two last as long as one of their children.
+    for own, node in tree.items():
+        if not unpack_node(node).stat.ephemeral_owner:
+            path = own
+            while path not in lasting and path in tree:
+                lasting.add(path)
+                path = get_parent_path(path)
+    # ``srvr`` counts the root twice and, after 3.4, ``/zookeeper/config``.
+    unstored = 1 if release.startswith("3.4.") else 2
+    return len(tree) + unstored, len(lasting) + unstored
 
 
 def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:

@@ -1,38 +1,40 @@
 """Plans the recovery of a stopped ensemble. Both `validate` and ``check restart`` print this plan.
 
-Each disk that cannot start is repaired, if that keeps all its intact records. If a start order then does harm, or a
-disk is still unusable, a copy of the best disk replaces as few others as possible. The planner has no rule of its own
-on what is safe: it only proposes disks, and accepts them if their search has no doubt and finds no harm.
+A *source* is a sound disk, a copy, or a sound snapshot with the logs of another disk. If one source has exactly the
+transactions that `fates` demands, the plan makes every server serve it: by a start order if that suffices, and else by
+replacing as few disks as possible. Otherwise each source that has something of its own is a choice.
 
-If no disk has everything, each that has something of its own is a choice, and replaces all others.
+The planner only proposes steps. No plan leaves this module unless `last_check` accepts it.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cache
-from itertools import chain
+from functools import cache, cached_property
+from itertools import chain, product
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
+from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
+from zabcheck.traces.restart.last_check import check_plan
 from zabcheck.traces.restart.losses import list_changed_paths, list_other_znodes
-from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError
+from zabcheck.traces.restart.search import cache_searches, select_ranges
+from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping
 
     from zabcheck.model.transaction import Txn
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
-    from zabcheck.traces.results.restart import RestartResult
+    from zabcheck.traces.results.restart import RestartResult, StartOrder
 
 MAX_PATHS = 10_000
-# ``srvr`` also counts ``/zookeeper/config``, and the root twice.
-UNSTORED_NODES = 2
 # The doubts that a copy may remove, or that a choice may accept. They ask nothing of the operator until that fails.
 DISK_DOUBTS = (
     DoubtKind.CANNOT_START,
@@ -57,7 +59,24 @@ def plan_recovery(
         search: returns the start orders of a problem, or only its doubts if it cannot be searched.
         shows_loss: whether the recording shows a lost commit. Any transaction may then be the last copy of one.
     """
-    return _Planner(ensemble, search, cache(shows_loss)).plan()
+    search, shows_loss = cache_searches(search), cache(shows_loss)
+    plan = RecoveryPlan(search(ensemble.build_problem(ensemble.repaired)), ensemble.recording.members.release)
+    try:
+        proposed = _Planner(ensemble, search, shows_loss).complete(plan)
+        fault = check_plan(proposed, ensemble, search, shows_loss)
+        plan = replace(plan, doubts=(Doubt(DoubtKind.REJECTED_PLAN, detail=fault),)) if fault else proposed
+    except UnknownFoldersError as error:
+        plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
+    except StopSearch as stop:
+        plan = replace(plan, doubts=(Doubt(DoubtKind.UNFINISHED, detail=stop.reason),))
+    except UnreadableError as error:
+        plan = replace(plan, doubts=(Doubt(DoubtKind.UNREADABLE, detail=str(error)),))
+    return _redact(plan, ensemble.recording)
+
+
+def _redact(plan: RecoveryPlan, recording: OpenRecording) -> RecoveryPlan:
+    doubts = tuple(replace(each, detail=recording.redact_message(each.detail)) for each in plan.doubts)
+    return replace(plan, doubts=doubts).map_paths(recording.redact_file_path)
 
 
 class _Planner:
@@ -69,176 +88,214 @@ class _Planner:
     ) -> None:
         self._ensemble, self._search, self._shows_loss = ensemble, search, shows_loss
         self._writer = StepWriter(ensemble)
-        self._disks = {sid: disk.repaired or disk for sid, disk in ensemble.disks.items()}
-        self._problem = ensemble.build_problem(self._disks)
+        self._disks = ensemble.repaired
+        self._problem = ensemble.build_problem(self._disks, has_copies=True)
+        self._doubts = self._problem.result.limitations  # of the latest search
+        # If only a copy may be part of the disk, all data is known, and replacing the disk removes the doubt.
+        layouts = ensemble.recording.layouts
+        self._unclear = {sid for sid, each in layouts.items() if each.unread in each.copies}
 
-    def plan(self) -> RecoveryPlan:
-        ensemble, restart = self._ensemble, self._search(self._problem)
-        plan = RecoveryPlan(restart, ensemble.recording.members.release)
-        try:
-            plan = self._complete(plan)
-        except UnknownFoldersError as error:
-            plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
-        except StopSearch as stop:
-            plan = replace(plan, doubts=(Doubt(DoubtKind.UNFINISHED, detail=stop.reason),))
-        except UnreadableError as error:
-            plan = replace(plan, doubts=(Doubt(DoubtKind.UNREADABLE, detail=str(error)),))
-        redact = ensemble.recording.redact_message
-        return replace(plan, doubts=tuple(replace(each, detail=redact(each.detail)) for each in plan.doubts))
+    @cached_property
+    def _fates(self) -> dict[Txn, Fate]:
+        return decide_fates(self._ensemble, self._problem, self._shows_loss)
 
-    def _complete(self, plan: RecoveryPlan) -> RecoveryPlan:
-        restart = plan.restart
-        if self._is_safe(restart):
-            return replace(plan, procedure=self._build_procedure(self._disks, None, restart))
-        doubts = restart.limitations
-        if any(doubt.kind not in (*DISK_DOUBTS, DoubtKind.UNSEEN_COMMITS) for doubt in doubts):
-            return replace(plan, doubts=tuple(doubt for doubt in doubts if doubt.kind not in DISK_DOUBTS))
-        if self._ensemble.first:
-            return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        choices: list[Procedure] = []
-        unseen: tuple[Doubt, ...] = ()
-        for source in self._list_sources():
-            for disks in self._list_copies(source):
-                result = self._search(self._ensemble.build_problem(disks))
-                if self._is_safe(result):
-                    return replace(plan, procedure=self._build_procedure(disks, source, result))
-            # Now that all disks are equal, each order drops just what the source lacks.
-            doubts = tuple(each for each in result.limitations if each.kind is not DoubtKind.REPLACED_HISTORY)
-            if all(map(self._is_about_missing_logs, doubts)) and not any(
-                order.diverged or order.stranded for order in result.orders
-            ):
-                choices.append(self._build_procedure(disks, source, result))
-                unseen = doubts or unseen
+    def complete(self, plan: RecoveryPlan) -> RecoveryPlan:
+        ensemble = self._ensemble
+        doubts = tuple(each for each in self._doubts if not self._may_be_removed(each))
+        if any(each.kind is not DoubtKind.UNSEEN_COMMITS for each in doubts):
+            return replace(plan, doubts=doubts)
+        plan = replace(
+            plan, ignored_copies=tuple(ensemble.copies.folders[each] for each in ensemble.copies.omitted)
+        )
+        sources = self._list_sources()
+        if len(sources) == 1 and self._is_undisputed(sources[0]):
+            procedures = self._list_procedures(sources[0], is_choice=False)
+            if best := next(procedures, None):
+                others = procedures if best.start_order[1:] and not ensemble.first else ()
+                together = next((each for each in others if not each.start_order[1:]), None)
+                return replace(plan, procedure=best, alternative=together)
+        choices = {}
+        for source in () if ensemble.first else sources:
+            if choice := next(self._list_procedures(source, is_choice=True), None):
+                choices[source] = choice
+            elif not choices:
+                break  # the remaining sources have less
         if not choices:
-            return replace(plan, doubts=doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        trees, what_if = self._ensemble.replicas, self._ensemble.what_if
-        has_complete = trees.cleared_servers.difference(what_if.wipe, what_if.restore)
-        if has_complete and all(choice.source in trees.incomplete_servers for choice in choices):
-            return replace(plan, doubts=(Doubt(DoubtKind.DAMAGED_TREE, trees.incomplete_servers),))
-        folders = (self._ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
-        return replace(
-            plan,
-            choices=tuple(sorted(choices, key=self._rank_choice)),
-            doubts=unseen,
-            log_dirs=tuple(dict.fromkeys(self._writer.format_path(each.logs) for each in folders if each)),
-        )
+            return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
+        ranked = [
+            choices[source]
+            for source in sorted(choices, key=lambda each: self._rank_choice(each, choices[each]))
+        ]
+        unseen = tuple(each for each in ranked[0].search.limitations if each.kind is DoubtKind.UNSEEN_COMMITS)
+        folders = (ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
+        log_dirs = tuple(dict.fromkeys(format_path(each.logs) for each in folders if each))
+        return replace(plan, choices=tuple(ranked), doubts=unseen, log_dirs=log_dirs)
 
-    def _rank_choice(self, choice: Procedure) -> tuple[int, ...]:
-        """Put the smallest loss first, unless its tree revives a discarded write."""
-        trees = self._ensemble.replicas
-        is_odd = choice.source in trees.odd_servers
-        is_reviving = any(each.has_discarded_write for each in trees.replicas if each.server == choice.source)
-        return is_reviving, choice.loss.path_count, is_odd
+    def _may_be_removed(self, doubt: Doubt) -> bool:
+        is_unclear = doubt.kind is DoubtKind.UNREAD_FOLDER and self._unclear.issuperset(doubt.servers)
+        return is_unclear or doubt.kind in DISK_DOUBTS
 
-    def _is_safe(self, result: RestartResult) -> bool:
-        if result.limitations or result.is_harmful:
-            return False
-        return not (any(order.dropped for order in result.orders) and self._shows_loss())
+    def _may_be_accepted(self, doubt: Doubt) -> bool:
+        """Return whether a choice can name what this doubt puts at risk."""
+        without_logs = {disk.server for disk in self._ensemble.supplied if disk.lacks_logs}
+        is_fallback = doubt.kind is DoubtKind.UNSEEN_COMMITS and without_logs.issuperset(doubt.servers)
+        return is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
 
-    def _is_about_missing_logs(self, doubt: Doubt) -> bool:
-        return doubt.kind is DoubtKind.UNSEEN_COMMITS and all(
-            any(disk.server == sid and disk.lacks_logs for disk in self._ensemble.supplied)
-            for sid in doubt.servers
-        )
+    def _select_held(self, disk: Disk, *fates: Fate) -> set[Txn]:
+        return {txn for txn in self._problem.histories[disk] if self._fates.get(txn) in fates}
 
-    def _find_lacking(self, disk: Disk) -> set[Txn]:
-        """Return the transactions that a disk lacks, and that may be committed."""
-        ranges = self._problem.ranges
-        lacking = ranges.keys() - self._problem.histories[disk.server]
-        return {txn for txn in lacking if ranges[txn].may_be_committed or self._shows_loss()}
+    def _is_undisputed(self, source: Disk) -> bool:
+        needed = {txn for txn, fate in self._fates.items() if fate is not Fate.DISCARDED}
+        return self._select_held(source, Fate.KEPT) == needed
 
     def _list_sources(self) -> list[Disk]:
-        """Return the sound disks, except for those that a better one includes. Of equals, prefer the likely leader."""
+        """Return the sources, except for those that a better one includes. Of equals, prefer the likely leader."""
 
         def rank(disk: Disk) -> tuple[object, ...]:
-            vote = -disk.current_epoch, -disk.last_zxid, disk.snapshot_end <= disk.last_zxid
-            is_down = disk.server in self._ensemble.down
             return (
-                len(self._find_lacking(disk)),
+                -len(self._select_held(disk, Fate.KEPT)),
+                -len(self._select_held(disk, *UNDECIDED)),
                 not disk.runs,
-                *vote,
-                is_down,
+                disk not in self._disks.values(),
+                (-disk.current_epoch, -disk.last_zxid, disk.snapshot_end <= disk.last_zxid),
+                disk.server in self._ensemble.down,
                 disk.kind is DiskKind.REPAIRED,
             )
 
         sources: list[Disk] = []
-        for disk in sorted(
-            (each for each in self._disks.values() if each.is_sound and each.last_zxid), key=rank
-        ):
-            if not any(
-                self._find_lacking(better) <= self._find_lacking(disk) and not self._conflict(better, disk)
-                for better in sources
+        for disk in sorted(self._ensemble.sources, key=rank):
+            if not (
+                self._select_held(disk, Fate.DISCARDED) or any(self._includes(each, disk) for each in sources)
             ):
                 sources.append(disk)
         return sources
 
-    def _conflict(self, one: Disk, other: Disk) -> bool:
-        return self._ensemble.are_in_conflict(self._ensemble.supplied) and self._ensemble.are_in_conflict(
-            [one, other]
+    def _includes(self, better: Disk, disk: Disk) -> bool:
+        """Return whether a disk offers nothing else. Doing without all ranges of an undecided fate is an offer."""
+        kept, own = (self._select_held(each, Fate.KEPT) for each in (better, disk))
+        is_without = any(
+            self._select_held(better, fate) and not self._select_held(disk, fate) for fate in UNDECIDED
+        )
+        return (
+            self._select_held(disk, *Fate) <= self._select_held(better, *Fate)
+            and not (is_without and own == kept)
+            and not self._ensemble.are_rivals(better, disk)
         )
 
-    def _list_copies(self, source: Disk) -> Iterator[dict[int, Disk]]:
-        """Yield the disks after ``source`` has replaced the unsound ones, then all that differ from it, then all."""
-        histories = self._problem.histories
+    def _rank_choice(self, source: Disk, choice: Procedure) -> tuple[int, ...]:
+        """Put a copy that is ahead first, and then the smallest loss, unless a discarded write returns."""
+        trees, is_disk = self._ensemble.replicas, source.is_as_found
+        has_write = is_disk and any(
+            each.has_discarded_write for each in trees.replicas if each.server == source.server
+        )
+        return (
+            -len(self._select_held(source, Fate.ONLY_IN_COPY)),
+            has_write or bool(self._select_held(source, Fate.PROBABLY_DISCARDED)),
+            choice.loss.path_count,
+            is_disk and source.server in trees.odd_servers,
+        )
+
+    def _list_targets(self, source: Disk, *, is_choice: bool) -> Iterator[tuple[int, ...]]:
+        """Yield the servers whose disks ``source`` replaces: the unusable ones, then all that differ, then all."""
 
         def summarize(disk: Disk) -> tuple[object, ...]:
-            return (
-                disk.is_sound,
-                disk.lacks_logs,
-                disk.accepted_epoch,
-                disk.current_epoch,
-                histories[disk.server],
+            return disk.lacks_logs, disk.accepted_epoch, disk.current_epoch, self._problem.histories[disk]
+
+        disks = {
+            sid: disk
+            for sid, disk in self._disks.items()
+            if sid not in self._ensemble.down and disk.kind is not DiskKind.MISSING
+        }
+        unusable = {
+            sid
+            for sid, disk in disks.items()
+            if not disk.is_sound or (disk.is_as_found and sid in self._unclear)
+        }
+        different = {sid for sid, disk in disks.items() if summarize(disk) != summarize(source)}
+        others = {sid for sid, disk in disks.items() if disk is not source}
+        different |= {sid for sid in others - unusable if self._ensemble.are_rivals(source, disks[sid])}
+        # A choice sets aside what it gives up, and does not leave that to a TRUNC.
+        groups = [unusable] * (not is_choice) + [unusable | different, unusable | others]
+        yield from [()] if self._ensemble.first else dict.fromkeys(tuple(sorted(each)) for each in groups)
+
+    def _list_procedures(self, source: Disk, *, is_choice: bool) -> Iterator[Procedure]:
+        """Yield the procedures after which every server has the data of ``source``, the smallest change first."""
+        ensemble = self._ensemble
+        for targets, epoch in product(
+            self._list_targets(source, is_choice=is_choice), (0, ensemble.last_epoch)
+        ):
+            disks = self._disks | {sid: ensemble.reader.copy(source, sid) for sid in targets}
+            disks |= {
+                disk.server: replace(disk, accepted_epoch=epoch)
+                for disk in ensemble.list_starting(disks)
+                if disk.files and disk.accepted_epoch < epoch
+            }
+            problem = ensemble.build_problem(disks, has_copies=True)
+            result = self._search(problem)
+            self._doubts = tuple(
+                each for each in result.limitations if not (is_choice and self._may_be_accepted(each))
+            )
+            if unfinished := [
+                each for each in self._doubts if each.kind is DoubtKind.UNFINISHED and not each.servers
+            ]:
+                raise StopSearch(unfinished[0].detail)
+            first = None if self._doubts else self._choose_first(source, problem, result)
+            if first is None or (first and is_choice):
+                continue
+            uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
+            yield Procedure(
+                tuple(self._writer.list_steps(source, targets, epoch, first)),
+                self._describe_loss(source, result),
+                source.server if targets or is_choice else None,
+                replace(result, uncompared=uncompared),
+                ensemble.copies.folders.get(source),
             )
 
-        others = [
-            disk
-            for sid, disk in self._disks.items()
-            if disk is not source and sid not in self._ensemble.down and disk.kind is not DiskKind.MISSING
+    def _choose_first(
+        self, source: Disk, problem: RestartProblem, result: RestartResult
+    ) -> tuple[int, ...] | None:
+        """Return the quorum that must start first, ``()`` if any may, or ``None`` if none leads to ``source``."""
+        lacking = problem.ranges.keys() - problem.histories[source]
+        safe = [
+            order.first
+            for order in result.orders
+            if order.is_certain
+            and select_ranges(problem.ranges, order.dropped) == lacking
+            and not (order.diverged or order.stranded or self._reuses_epoch(order, problem.disks))
         ]
-        unsound = [disk for disk in others if not disk.is_sound]
-        different = [disk for disk in others if summarize(disk) != summarize(source)]
-        fewer = () if self._find_lacking(source) else filter(None, (unsound, different))
-        for targets in dict.fromkeys(map(tuple, (*fewer, others))):
-            yield self._disks | {
-                disk.server: self._ensemble.reader.copy(source, disk.server) for disk in targets
-            }
+        if len(safe) == len(result.orders):
+            return self._ensemble.first
+        minimal = (each for each in safe if not any({*order.first} < {*each} for order in result.orders))
+        return next(minimal, None)
 
-    def _build_procedure(
-        self, disks: Mapping[int, Disk], source: Disk | None, result: RestartResult
-    ) -> Procedure:
-        kept = source or disks[result.orders[0].leaders[0]]
-        sid = source.server if source else None
-        znode_count = len(kept.build_tree()) + UNSTORED_NODES
-        steps = tuple(self._writer.list_steps(disks, sid, znode_count))
-        uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
-        loss = self._describe_loss(kept, result)
-        return Procedure(steps, loss, sid, replace(result, uncompared=uncompared))
+    def _reuses_epoch(self, order: StartOrder, disks: Mapping[int, Disk]) -> bool:
+        return all(disks[sid].accepted_epoch < self._ensemble.last_epoch for sid in order.first)
 
     def _describe_loss(self, kept: Disk, result: RestartResult) -> Loss:
-        dropped = {each for order in result.orders for each in order.dropped}
-        ranges = [
-            replace(each, may_be_committed=each.may_be_committed or self._shows_loss())
-            for each in self._problem.ranges.values()
-            if any(part.first <= each.last <= part.last for part in dropped)
+        ensemble, ranges, held = self._ensemble, self._problem.ranges, self._problem.histories[kept]
+        dropped = [
+            replace(each, may_be_committed=self._fates[txn] is not Fate.DISCARDED)
+            for txn, each in ranges.items()
+            if txn not in held
         ]
-        doubts = {doubt.kind for doubt in result.limitations}
-        rivals: Sequence[Disk] = ()
-        if DoubtKind.REPLACED_HISTORY in doubts:
-            rivals = [disk for disk in self._ensemble.supplied if self._conflict(kept, disk)]
-        relatives = [disk for disk in self._ensemble.supplied if disk not in rivals]
+        rivals = [disk for disk in ensemble.at_stake if ensemble.are_rivals(kept, disk)]
+        relatives = [disk for disk in ensemble.at_stake if disk not in rivals]
         found = chain(
-            list_changed_paths(ranges, relatives), list_other_znodes(kept, rivals) if rivals else ()
+            list_changed_paths(dropped, relatives), list_other_znodes(kept, rivals) if rivals else ()
         )
         paths = list(dict.fromkeys(found))
-        best = result.orders[0]
+        lacks_logs = any(each.kind is DoubtKind.UNSEEN_COMMITS for each in result.limitations)
+        torn = {
+            disk.server
+            for disk in (kept, *self._disks.values())
+            if disk.cut and disk.last_zxid >= kept.last_zxid
+        }
         return Loss(
-            tuple(ranges),
-            tuple(map(self._ensemble.recording.redact_znode_path, paths[:MAX_PATHS])),
+            tuple(dropped),
+            tuple(map(ensemble.recording.redact_znode_path, paths[:MAX_PATHS])),
             len(paths),
             is_other_history=bool(rivals),
-            torn=tuple(
-                sid for sid, disk in self._disks.items() if disk.cut and disk.last_zxid >= kept.last_zxid
-            ),
-            after=Hex(kept.covered_or_logged_zxid) if DoubtKind.UNSEEN_COMMITS in doubts else None,
-            avoided_by=best.first if ranges and not best.dropped else (),
+            torn=tuple(sorted(torn)),
+            after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
+            revived=tuple(ranges[txn] for txn in sorted(self._select_held(kept, *OMITTED))),
         )

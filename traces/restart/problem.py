@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cached_property
 from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
@@ -16,8 +17,10 @@ from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
+from zabcheck.traces.restart.copies import Copies, combine
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
-from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_later_copies, list_limitations
+from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
+from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
 from zabcheck.traces.results.replicas import SkipReason
@@ -50,7 +53,9 @@ class RestartProblem:
     bounds: Mapping[str, Any]  # fields of `RestartScope`
     disks: Mapping[int, Disk]
     ranges: Mapping[Txn, ZxidRange]
-    histories: Mapping[int, frozenset[Txn]]  # the `ranges` on each of the `disks`
+    histories: Mapping[
+        Disk, frozenset[Txn]
+    ]  # the `ranges` on each of the `disks`, and on those of the ensemble
 
     @property
     def can_search(self) -> bool:
@@ -89,7 +94,31 @@ class StoppedEnsemble:
         self.down = {*what_if.down, *(self.found.keys() - recording.list_members())}
         backups = (self.disks[sid] for sid in what_if.restore)
         self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
-        self._later_copies = tuple(list_later_copies(recording, self.supplied))
+        self.repaired = {sid: disk.repaired or disk for sid, disk in self.disks.items()}
+        self.epochs = Epochs(recording, histories)
+        self.copies = Copies(self.reader, self.found, self.supplied, self.epochs)
+        self.at_stake = [*self.supplied, *self.copies.needed]
+        self.last_epoch = self.epochs.find_last_used([*self.supplied, *self.copies.folders])
+
+    @cached_property
+    def sources(self) -> list[Disk]:
+        """The sound disks and copies, and sound snapshots with the logs whose end only unsound ones have."""
+        disks = [disk for disk in (*self.repaired.values(), *self.copies.needed) if disk.last_zxid]
+        sound = sorted((disk for disk in disks if disk.is_sound), key=lambda disk: -disk.snapshot_zxid)
+        spare = [copy for copy in self.copies.folders if not self.found[copy.server].recovery.damage]
+        ends = {disk.last_zxid for disk in sound}
+        combined = (
+            combine(self.reader, disk, [*sound, *spare]) for disk in disks if disk.last_zxid not in ends
+        )
+        return [*(disk for disk in disks if disk.is_sound), *filter(None, combined)]
+
+    def are_rivals(self, one: Disk, other: Disk) -> bool:
+        """Return whether two disks, each made of supplied files, have different data."""
+        return self._has_conflict and self.are_in_conflict([one, other])
+
+    @cached_property
+    def _has_conflict(self) -> bool:
+        return self.are_in_conflict(self.at_stake)
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
         return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
@@ -112,10 +141,10 @@ class StoppedEnsemble:
         ]
         return any(compare_logs(disks)) or any(self._trees.check(whole))
 
-    def build_problem(self, disks: Mapping[int, Disk]) -> RestartProblem:
-        """Return the problem in which the servers start on ``disks``."""
+    def build_problem(self, disks: Mapping[int, Disk], *, has_copies: bool = False) -> RestartProblem:
+        """Return the problem of a start on ``disks``. Without ``has_copies``, a later copy is a doubt."""
         members, starting = self.recording.members, self.list_starting(disks)
-        abstraction = _Abstraction(self, disks)
+        abstraction = _Abstraction(self, disks, [*self.copies.needed, *self.sources] if has_copies else [])
         result = RestartResult(
             tuple(abstraction.summarize(disk, stays_down=disk not in starting) for disk in disks.values()),
             notes=self.recording.notes,
@@ -124,6 +153,7 @@ class StoppedEnsemble:
             only_myid=tuple(
                 sid for sid, disk in self.found.items() if disk.kind is DiskKind.EMPTY and not disk.files
             ),
+            moved_logs=tuple(self.copies.completed) if has_copies else (),
             is_config_given=self.recording.is_config_given,
             build=self.reader.real_build.name if self.reader.real_build else None,
         )
@@ -137,12 +167,12 @@ class StoppedEnsemble:
             longest = max(disk.measure_longest_record() for disk in starting)
             result = replace(
                 result,
-                limitations=tuple(self._list_limitations(disks, abstraction)),
+                limitations=tuple(self._list_limitations(disks, abstraction, has_copies=has_copies)),
                 uncompared=tuple(sorted(uncompared | abstraction.find_unlinked())),
                 longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
             )
             bounds = abstraction.build_bounds(starting) | {"first": frozenset(self.first)}
-        histories = {sid: frozenset(abstraction.histories[disk]) for sid, disk in disks.items()}
+        histories = {disk: frozenset(txns) for disk, txns in abstraction.histories.items()}
         return RestartProblem(result, bounds, disks, abstraction.range_by_txn, histories)
 
     def _find_obstacles(self, disks: Mapping[int, Disk], *, has_data: bool) -> tuple[Doubt, ...]:
@@ -173,10 +203,19 @@ class StoppedEnsemble:
         conflict = next(compare_logs(returning), None) or next(self._trees.check(starting), None)
         return (conflict,) if conflict else ()
 
-    def _list_limitations(self, disks: Mapping[int, Disk], abstraction: _Abstraction) -> Iterator[Doubt]:
-        yield from self._later_copies
+    def _list_limitations(
+        self, disks: Mapping[int, Disk], abstraction: _Abstraction, *, has_copies: bool
+    ) -> Iterator[Doubt]:
+        copies = self.copies
+        newest = max((max(copy.last_zxid, copy.snapshot_end) for copy in copies.ahead), default=0)
+        later = [copy for copy in copies.unlogged if copy.snapshot_end > newest] + (
+            [] if has_copies else copies.ahead
+        )
+        for copy in sorted(later, key=lambda copy: copy.last_zxid)[-1:]:
+            yield Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
         yield from check_addresses(self.recording)
-        yield from list_limitations(self.recording, self.found, disks, self.down, abstraction.former_quorums)
+        found = self.found | copies.completed if has_copies else self.found
+        yield from list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)
         members = self.recording.list_members()
         unused = [
             sid
@@ -190,11 +229,11 @@ class StoppedEnsemble:
 class _Abstraction:
     """The disks as files of the model, and the range that each of its transactions stands for."""
 
-    def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk]) -> None:
+    def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk], others: Sequence[Disk]) -> None:
         recording, found = ensemble.recording, ensemble.found
         self._members, self._found, self._disks = recording.members, found, disks
         # The transactions on a disk that is wiped or restored are at stake too.
-        copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values())))
+        copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values(), *others)))
         self._ranges = Ranges(copies)
         kind = Files if self._members.release == FIXED else RecordedFiles
         self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}

@@ -13,12 +13,12 @@ from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxi
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
+from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.model.zookeeper.state.storage import Files
     from zabcheck.traces.disks.account import Disk
 
 
@@ -78,6 +78,10 @@ class Ranges:
     def is_assumed(self, disk: Disk, zxid: int) -> bool:
         """Return whether no log shows if the snapshot has a transaction."""
         return get_epoch(zxid) < min(self._snapshots[disk].last_by_epoch)
+
+    def list_history(self, disk: Disk) -> Sequence[Txn]:
+        """Return the ranges that a server loads from a disk."""
+        return self.build_files(disk, Files).restore().log.txns
 
     def build_files(self, disk: Disk, kind: type[Files]) -> Files:
         """Return the model's snapshot and log for a disk."""

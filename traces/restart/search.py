@@ -22,7 +22,7 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from zabcheck.checker.result import CheckResult
     from zabcheck.model.transaction import Txn
@@ -48,6 +48,34 @@ def search_problem(problem: RestartProblem) -> RestartResult:
     scope = RestartScope(**problem.bounds)
     options = Options(limits=Limits(states=MAX_STATES), all_violations=True, cache=False)
     return summarize_search(problem, scope, check(model, scope, options))
+
+
+def cache_searches(
+    search: Callable[[RestartProblem], RestartResult],
+) -> Callable[[RestartProblem], RestartResult]:
+    """Return a function that searches equal scopes once, even if their disks were put together in different ways."""
+    done: list[tuple[RestartProblem, RestartResult]] = []
+
+    def search_once(problem: RestartProblem) -> RestartResult:
+        for earlier, result in done:
+            if (earlier.bounds, earlier.result.limitations) == (problem.bounds, problem.result.limitations):
+                return replace(
+                    problem.result,
+                    orders=result.orders,
+                    known_bugs=result.known_bugs,
+                    limitations=result.limitations,
+                )
+        done.append((problem, search(problem)))
+        return done[-1][1]
+
+    return search_once
+
+
+def select_ranges(ranges: Mapping[Txn, ZxidRange], joined: Sequence[ZxidRange]) -> set[Txn]:
+    """Return those of ``ranges`` that lie in one of ``joined``."""
+    return {
+        txn for txn, each in ranges.items() if any(part.first <= each.last <= part.last for part in joined)
+    }
 
 
 def summarize_search(problem: RestartProblem, scope: RestartScope, search: CheckResult) -> RestartResult:

@@ -1,21 +1,36 @@
-"""Turns the changes to the disks of a stopped ensemble into steps with the servers' real paths."""
+"""Turns the changes to the disks of a stopped ensemble into steps with the servers' real paths.
+
+A copy goes to a sibling of ``version-2``, and is verified before any folder is renamed. All copies precede all renames,
+so a server can supply files for its own replacement.
+"""
 
 from __future__ import annotations
 
+import hashlib
 from collections import defaultdict
+from functools import cache
+from itertools import count
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, PENDING_EPOCH
+from zabcheck.formats.streams.source import CHUNK_SIZE
+from zabcheck.traces.ingest.inputs import name_unfinished
 from zabcheck.traces.ingest.settings import DATA_FOLDER
+from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.restart.losses import count_znodes
 from zabcheck.traces.results.plan import Operation, Step, StepKind
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Sequence
 
+    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.restart.problem import StoppedEnsemble
+
+CHECKSUM_DIGITS = 16
 
 
 class UnknownFoldersError(Exception):
@@ -26,87 +41,201 @@ class UnknownFoldersError(Exception):
         self.server = server
 
 
+def format_path(path: PurePosixPath) -> str:
+    """Return a path that no command takes for an option."""
+    return str(path) if path.is_absolute() or not path.parts else f"./{path}"
+
+
+def get_server_name(name: str) -> str:
+    """Return the name of a file on its server, which compresses no transaction log, although a recording may."""
+    return name.removesuffix(".gz") if name.startswith("log.") else name
+
+
 class StepWriter:
     """Writes the steps for one ensemble."""
 
     def __init__(self, ensemble: StoppedEnsemble) -> None:
         self._ensemble = ensemble
-
-    def list_steps(self, disks: Mapping[int, Disk], source: int | None, znode_count: int) -> Iterator[Step]:
-        """Yield the steps that lead to ``disks``, in which each copy is one of ``source``, and start the servers."""
-        ensemble, what_if = self._ensemble, self._ensemble.what_if
-        starting = tuple(disk.server for disk in ensemble.list_starting(disks))
-        used = [disk for sid, disk in disks.items() if sid in (*starting, source)]
-        copied = [disk.server for disk in used if disk.kind is DiskKind.COPIED]
-        restored = [disk for disk in used if disk.server in what_if.restore and disk.server not in copied]
-        repaired = [disk for disk in used if disk.kind is DiskKind.REPAIRED]
-        replaced = [disk.server for disk in used if disk.server in (*copied, *what_if.wipe, *what_if.restore)]
-        yield Step(StepKind.BACK_UP, tuple(disks), tuple(self._list_backups(disks)))
-        operations = {
-            StepKind.TRUNCATE: [each for disk in repaired for each in self._truncate(disk)],
-            StepKind.MOVE_FILES: [each for disk in repaired for each in self._move_files(disk)],
-            StepKind.SET_ASIDE: [each for sid in replaced for each in self._set_aside(sid)],
-            StepKind.RESTORE: [each for disk in restored for each in self._copy(disk, None)],
-            StepKind.COPY: [each for sid in copied for each in self._copy(disks[sid], source)],
+        self._hash, self._count_znodes = cache(_hash_file), cache(count_znodes)
+        # The server from which each file can be copied. Other files are taken from where zabcheck has read them.
+        self._hosts = {
+            file.name: sid
+            for sid, disk in ensemble.found.items()
+            if ensemble.disks[sid].is_as_found
+            for file in disk.files
         }
-        for kind, items in operations.items():
-            if servers := tuple(dict.fromkeys(each.server for each in items)):
-                yield Step(kind, servers, tuple(items), source if kind is StepKind.COPY else None)
-        later = [(sid,) for sid in starting if sid not in ensemble.first]
-        for group in (ensemble.first, *later) if ensemble.first else (starting,):
+
+    def list_steps(
+        self, source: Disk, targets: Sequence[int], epoch: int, first: tuple[int, ...]
+    ) -> Iterator[Step]:
+        """Yield the steps that copy ``source`` to ``targets``, raise ``acceptedEpoch``, and start the servers."""
+        ensemble = self._ensemble
+        disks = ensemble.repaired | dict.fromkeys(targets, source)
+        starting = tuple(sid for sid, disk in disks.items() if sid not in ensemble.down and disk.is_sound)
+        suppliers = {self._hosts.get(file.name) for file in source.files}
+        # Those that supply files are replaced last, so that some server has the data at any time.
+        replaced = sorted(
+            (sid for sid in starting if sid in targets or not disks[sid].is_as_found),
+            key=lambda sid: (sid == source.server and sid in suppliers, sid in suppliers),
+        )
+        filled = [sid for sid in replaced if disks[sid].files]
+        kept = [disks[sid] for sid in starting if sid not in replaced]
+        checksums = {sid: self._compute_checksum(sid, disks[sid], epoch) for sid in filled}
+        siblings = {sid: name_unfinished(DATA_FOLDER, checksums[sid]) for sid in filled}
+        copies: dict[int | None, list[Operation]] = defaultdict(list)
+        for sid in filled:
+            for host, operation in self._copy(sid, disks[sid], siblings[sid], is_repaired=disks[sid] in kept):
+                copies[host].append(operation)
+        yield Step(StepKind.BACK_UP, tuple(disks), tuple(self._list_backups(disks)))
+        yield from _join(
+            StepKind.TRUNCATE, *(self._truncate(each.server, each, DATA_FOLDER) for each in kept)
+        )
+        yield from _join(
+            StepKind.MOVE_FILES, *(self._repair(each.server, each, DATA_FOLDER, epoch) for each in kept)
+        )
+        yield from _join(StepKind.RESTORE, self._unpack((sid, disks[sid]) for sid in filled))
+        for host, operations in copies.items():
+            yield from _join(StepKind.RESTORE if host is None else StepKind.COPY, operations, source=host)
+        uncut = (sid for sid in filled if disks[sid] not in kept)
+        yield from _join(
+            StepKind.TRUNCATE, *(self._truncate(sid, disks[sid], siblings[sid]) for sid in uncut)
+        )
+        yield from _join(
+            StepKind.MOVE_FILES, *(self._repair(sid, disks[sid], siblings[sid], epoch) for sid in filled)
+        )
+        yield from _join(
+            StepKind.SET_ASIDE, *(self._rename(sid, disks[sid], checksums.get(sid)) for sid in replaced)
+        )
+        for group in (first, *((sid,) for sid in starting if sid not in first)) if first else (starting,):
             yield Step(StepKind.START, group)
-        yield Step(StepKind.VERIFY, starting, znode_count=znode_count)
+        most, fewest = self._count_znodes(source, ensemble.recording.members.release)
+        yield Step(StepKind.VERIFY, starting, znode_count=most, min_znode_count=fewest)
 
     def _require_folders(self, sid: int) -> Folders:
         if (folders := self._ensemble.recording.find_folders(sid)) is None:
             raise UnknownFoldersError(sid)
         return folders
 
-    def format_path(self, path: PurePosixPath) -> str:
-        """Return a path that no command takes for an option."""
-        text = self._ensemble.recording.redact_file_path(str(path))
-        return text if text.startswith(("/", ".")) else f"./{text}"
-
     def _list_backups(self, sids: Iterable[int]) -> Iterator[Operation]:
         for sid in sids:
             for folder in dict.fromkeys(self._ensemble.recording.find_folders(sid) or ()):
-                yield Operation(sid, self.format_path(folder))
+                yield Operation(sid, format_path(folder))
 
-    def _truncate(self, disk: Disk) -> Iterator[Operation]:
+    def _split(self, sid: int, names: Iterable[str]) -> dict[PurePosixPath, tuple[str, ...]]:
+        """Return the names that belong in the ``dataDir``, and those for the ``dataLogDir`` if that differs."""
+        folders, names = self._require_folders(sid), sorted(map(get_server_name, names))
+        return {
+            each: tuple(name for name in names if folders.locate(name).parent == each) for each in folders
+        }
+
+    def _truncate(self, sid: int, disk: Disk, folder: str) -> Iterator[Operation]:
         if disk.cut:
             name, size = disk.cut
-            name = name.removesuffix(".gz")  # a server compresses no log, but a copy may
-            path = self._require_folders(disk.server).locate(name) / name
-            yield Operation(disk.server, self.format_path(path), size=size)
-
-    def _group_by_folder(self, sid: int, names: Iterable[str]) -> dict[PurePosixPath, tuple[str, ...]]:
-        groups: dict[PurePosixPath, tuple[str, ...]] = defaultdict(tuple)
-        for name in names:
-            groups[self._require_folders(sid).locate(name)] += (name,)
-        return groups
-
-    def _move_files(self, disk: Disk) -> Iterator[Operation]:
-        for folder, names in self._group_by_folder(disk.server, disk.repair).items():
-            yield Operation(disk.server, self.format_path(folder), self.format_path(folder.parent), names)
-
-    def _set_aside(self, sid: int) -> Iterator[Operation]:
-        names = self._group_by_folder(sid, sorted(file.basename for file in self._ensemble.found[sid].files))
-        # The epoch keeps a later recovery from moving its folder into this one.
-        old_name = f"{DATA_FOLDER}.old{max(disk.accepted_epoch for disk in self._ensemble.found.values())}"
-        for parent in dict.fromkeys(self._require_folders(sid)):
-            path, target = (self.format_path(parent / name) for name in (DATA_FOLDER, old_name))
-            yield Operation(sid, path, target, names[parent / DATA_FOLDER])
-
-    def _copy(self, disk: Disk, source: int | None) -> Iterator[Operation]:
-        """Yield the copies of a disk's files to its server, from the server ``source`` or else from where they are."""
-        groups: dict[tuple[PurePosixPath, PurePosixPath], list[str]] = defaultdict(list)
-        for file in sorted(disk.files, key=lambda file: (file.basename.startswith("log."), file.basename)):
-            path = PurePosixPath(file.name)
-            folder = (
-                PurePosixPath(Path.cwd(), path.parent)
-                if source is None
-                else self._require_folders(source).locate(path.name)
+            yield Operation(
+                sid, format_path(self._require_folders(sid).logs / folder / get_server_name(name)), size=size
             )
-            groups[folder, self._require_folders(disk.server).locate(path.name)].append(path.name)
-        for (folder, target), names in groups.items():
-            yield Operation(disk.server, self.format_path(folder), self.format_path(target), tuple(names))
+
+    def _repair(self, sid: int, disk: Disk, folder: str, epoch: int) -> Iterator[Operation]:
+        moved = disk.repair if folder == DATA_FOLDER and disk.kind is DiskKind.REPAIRED else ()
+        raised = epoch if disk.files and disk.accepted_epoch < epoch else None
+        for parent, names in self._split(sid, moved).items() if moved or raised else ():
+            if names or raised:
+                yield Operation(
+                    sid, format_path(parent / folder), format_path(parent), names, accepted_epoch=raised
+                )
+            raised = None  # only the dataDir has epoch files
+
+    def _unpack(self, disks: Iterable[tuple[int, Disk]]) -> Iterator[Operation]:
+        places = {
+            locate_backup(file)[0]: sid
+            for sid, disk in disks
+            for file in disk.files
+            if file.name not in self._hosts
+        }
+        for archive, sid in places.items():
+            if archive:
+                folder = str(_name_unpacked(archive))
+                yield Operation(sid, folder, folder, archive=str(archive))
+
+    def _copy(
+        self, sid: int, disk: Disk, sibling: str, *, is_repaired: bool
+    ) -> Iterator[tuple[int | None, Operation]]:
+        """Yield each copy that fills the siblings of a server, with the server that has the files, if any."""
+        files = {get_server_name(file.basename): file for file in disk.files}
+        is_whole = is_repaired or not (disk.repair or disk.is_combined)
+        for parent, names in self._split(sid, files).items():
+            groups: dict[tuple[int | None, PurePosixPath], list[str]] = defaultdict(list)
+            for name in names:
+                place = self._locate(files[name])
+                groups[place].append(files[name].basename if place[0] is None else name)
+            # Without logs, an empty folder replaces those of the server.
+            for (host, folder), group in (groups or {self._locate(disk.files[0]): []}).items():
+                path, target = format_path(folder), format_path(parent / sibling)
+                yield host, Operation(sid, path, target, tuple(group), is_partial=not is_whole)
+
+    def _locate(self, file: Source) -> tuple[int | None, PurePosixPath]:
+        host = self._hosts.get(file.name)
+        return host, locate_backup(file)[1] if host is None else self._require_folders(host).locate(
+            file.basename
+        )
+
+    def _compute_checksum(self, sid: int, disk: Disk, epoch: int) -> str:
+        """Return `Operation.checksum` for a copy of the disk in the folders of a server."""
+        hashes = {get_server_name(file.basename): self._hash(file) for file in disk.files}
+        if disk.accepted_epoch < epoch:
+            hashes[ACCEPTED_EPOCH] = hashlib.sha256(b"%d" % epoch).hexdigest()
+        groups = self._split(sid, hashes.keys() - {PENDING_EPOCH}).values()
+        listings = ("".join(sorted(f"{hashes[name]}  {name}\n" for name in names)) + "\n" for names in groups)
+        return hashlib.sha256("".join(listings).encode()).hexdigest()[:CHECKSUM_DIGITS]
+
+    def _rename(self, sid: int, disk: Disk, checksum: str | None) -> Iterator[Operation]:
+        """Yield the renames in an order in which the server never has snapshots without their logs."""
+        recording = self._ensemble.recording
+        known = (*recording.files.disks.get(sid, ()), *recording.files.empty_folders.get(sid, ()))
+        used = {part for folder in known for part in PurePosixPath(folder).parts}
+        old = next(
+            name for n in count(self._ensemble.last_epoch) if (name := f"{DATA_FOLDER}.old{n}") not in used
+        )
+        for parent, names in self._split(
+            sid, (file.basename for file in self._ensemble.found[sid].files)
+        ).items():
+            yield Operation(
+                sid, format_path(parent / DATA_FOLDER), format_path(parent / old), names, checksum=checksum
+            )
+        if checksum:
+            for parent, names in reversed(self._split(sid, (file.basename for file in disk.files)).items()):
+                sibling = parent / name_unfinished(DATA_FOLDER, checksum)
+                yield Operation(
+                    sid, format_path(sibling), format_path(parent / DATA_FOLDER), names, checksum=checksum
+                )
+
+
+def _join(kind: StepKind, *groups: Iterable[Operation], source: int | None = None) -> Iterator[Step]:
+    """Yield one step with all the operations, if there are any."""
+    if operations := tuple(each for group in groups for each in group):
+        yield Step(kind, tuple(dict.fromkeys(each.server for each in operations)), operations, source)
+
+
+def locate_backup(file: Source) -> tuple[Path | None, PurePosixPath]:
+    """Return the archive that has a file, if any, and the folder in which the file is once that is unpacked."""
+    path = Path(file.name).absolute()
+    archive = next((each for each in path.parents if each.is_file()), None)
+    return archive, PurePosixPath(
+        _name_unpacked(archive) / path.relative_to(archive) if archive else path
+    ).parent
+
+
+def _name_unpacked(archive: Path) -> Path:
+    """Return a folder that a later archive with the same name does not share."""
+    version = hashlib.sha256(b"%d" % archive.stat().st_mtime_ns).hexdigest()
+    return archive.with_name(name_unfinished(archive.name, version))
+
+
+def _hash_file(file: Source) -> str:
+    """Return the SHA-256 of a file as its server stores it."""
+    digest, is_log = hashlib.sha256(), file.basename.startswith("log.")
+    with (file.open if is_log else file.open_stored or file.open)() as stream:
+        while chunk := stream.read(CHUNK_SIZE):
+            report_progress("computing the checksum of a copy")
+            digest.update(chunk)
+    return digest.hexdigest()

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.traces.event import Hex
     from zabcheck.traces.results.restart import Doubt, RestartResult, ZxidRange
 
@@ -19,9 +21,8 @@ class StepKind(StrEnum):
     BACK_UP = "back up"  # a dataDir or a dataLogDir; all servers are stopped first
     TRUNCATE = "truncate"  # a transaction log, which is cut to `size` bytes
     MOVE_FILES = "move files"  # a version-2, whose `files` move to `target`
-    SET_ASIDE = (
-        "set aside"  # a version-2, which is renamed to `target`; it may not exist if it has no `files`
-    )
+    # A version-2, or a copy beside it, which is renamed to `target`. It may not exist if it has no `files`.
+    SET_ASIDE = "set aside"
     RESTORE = "restore"  # a folder of a backup, whose `files` are copied to `target`
     COPY = "copy"  # a version-2 on `Step.source`, whose `files` are copied to `target`
     START = "start"
@@ -38,6 +39,21 @@ class Operation:
     target: str | None = None
     files: tuple[str, ...] = ()
     size: int | None = None
+    accepted_epoch: int | None = None
+    """For `StepKind.MOVE_FILES`: the value to which ``acceptedEpoch`` in `path` is raised."""
+    checksum: str | None = None
+    """For `StepKind.SET_ASIDE`: that of the server's copies, which must match before any folder is renamed.
+
+    It begins the SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line.
+    """
+    archive: str | None = None
+    """For `StepKind.RESTORE`: the archive that is unpacked to `target`, on the machine that has it."""
+    is_partial: bool = False
+    """For a copy: whether `path` may have data files that the server must not get."""
+
+    def map_paths(self, convert: Callable[[str], str]) -> Operation:
+        target, archive = (each and convert(each) for each in (self.target, self.archive))
+        return replace(self, path=convert(self.path), target=target, archive=archive)
 
 
 @dataclass(frozen=True)
@@ -50,6 +66,8 @@ class Step:
     source: int | None = None
     znode_count: int | None = None
     """For `StepKind.VERIFY`: the size of the tree before sessions expire and clients write."""
+    min_znode_count: int | None = None
+    """Its size once all sessions, containers and TTL znodes have expired."""
 
 
 @dataclass(frozen=True)
@@ -68,12 +86,14 @@ class Loss:
     after: Hex | None = None
     """If transaction logs are missing: the zxid after which any write may be lost."""
     avoided_by: tuple[int, ...] = ()
-    """A quorum that keeps the `ranges` if it starts first."""
+    """Always empty: the steps have any start order that avoids a loss."""
+    revived: tuple[ZxidRange, ...] = ()
+    """The transactions that a choice keeps, although a later epoch may have discarded them."""
 
 
 @dataclass(frozen=True)
 class Procedure:
-    """Steps whose result the search has confirmed."""
+    """Steps that the last check has accepted."""
 
     steps: tuple[Step, ...]
     loss: Loss
@@ -81,6 +101,21 @@ class Procedure:
     """The server whose data replaces that of others."""
     search: RestartResult
     """The start orders after the changes."""
+    folder: str | None = None
+    """The copy of `source` that is kept, if that is not its disk."""
+
+    @property
+    def start_order(self) -> tuple[tuple[int, ...], ...]:
+        """The servers that start first and, if the order matters, those that start once a leader serves."""
+        groups = [step.servers for step in self.steps if step.kind is StepKind.START]
+        return tuple(filter(None, (*groups[:1], tuple(sid for group in groups[1:] for sid in group))))
+
+    def map_paths(self, convert: Callable[[str], str]) -> Procedure:
+        steps = (
+            replace(step, operations=tuple(each.map_paths(convert) for each in step.operations))
+            for step in self.steps
+        )
+        return replace(self, steps=tuple(steps), folder=self.folder and convert(self.folder))
 
     @property
     def changes_files(self) -> bool:
@@ -96,11 +131,26 @@ class RecoveryPlan:
     release: str
     procedure: Procedure | None = None
     choices: tuple[Procedure, ...] = ()
-    """Each may lose committed data; the smallest loss is first. With `doubts`, they do without the missing logs."""
+    """Each names its loss; the preferred one is first. With `doubts`, they do without the missing logs."""
     doubts: tuple[Doubt, ...] = ()
     """The reasons why the plan is withheld."""
     log_dirs: tuple[str, ...] = ()
     """The places where the configurations expect the missing transaction logs."""
+    alternative: Procedure | None = None
+    """If `procedure` needs a start order: steps after which the servers may start together."""
+    ignored_copies: tuple[str, ...] = ()
+    """The copies whose end a later established epoch omits."""
+
+    def map_paths(self, convert: Callable[[str], str]) -> RecoveryPlan:
+        """Return the plan with converted paths of files."""
+        return replace(
+            self,
+            procedure=self.procedure and self.procedure.map_paths(convert),
+            alternative=self.alternative and self.alternative.map_paths(convert),
+            choices=tuple(each.map_paths(convert) for each in self.choices),
+            log_dirs=tuple(map(convert, self.log_dirs)),
+            ignored_copies=tuple(map(convert, self.ignored_copies)),
+        )
 
     @property
     def changes_files(self) -> bool:
@@ -108,6 +158,8 @@ class RecoveryPlan:
 
     @property
     def is_urgent(self) -> bool:
-        """Whether a start without the plan may fail or do harm."""
+        """Whether a start without the plan may fail, do harm, or drop what it could keep."""
+        if self.ignored_copies or (self.procedure and self.procedure.start_order[1:]):
+            return True
         is_suspect = any(disk.kind not in (DiskKind.INTACT, DiskKind.MISSING) for disk in self.restart.disks)
         return self.changes_files or self.restart.is_harmful or (is_suspect and bool(self.doubts))

@@ -131,6 +131,7 @@ class DoubtKind(StrEnum):
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
     HARMFUL_ORDER = "harmful order"
+    REJECTED_PLAN = "rejected plan"
 
 
 @dataclass(frozen=True)
@@ -167,6 +168,8 @@ class RestartResult:
     """Whether the caller's server list replaces those in the recording."""
     build: str | None = None
     """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
+    moved_logs: tuple[int, ...] = ()
+    """The servers without transaction logs, of which a copy is assumed to have the last ones."""
 
     @property
     def is_harmful(self) -> bool:

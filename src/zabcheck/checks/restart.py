@@ -193,7 +193,7 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         """Search other disks within the same bounds and limits."""
         if not problem.can_search:
             return problem.result
-        if problem.disks == query.problem.disks:
+        if (problem.bounds, problem.result) == (query.problem.bounds, query.problem.result):
             return as_given
         scope = query.model.scope(
             **{name: getattr(query.scope, name) for name in query.given} | {**problem.bounds}

@@ -1,0 +1,72 @@
+"""The shell commands of a recovery plan. Each is one line for a POSIX shell, and can be repeated."""
+
+from __future__ import annotations
+
+import posixpath
+from shlex import join, quote
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
+from zabcheck.traces.results.plan import StepKind
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from zabcheck.traces.results.plan import Operation, Step
+
+# The script that replaces a disk. Its arguments are the dataDir and any dataLogDir. One script does it all,
+# because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
+_VERIFY = (
+    'for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum log.* snapshot.* *Epoch) 2>/dev/null | sort; echo; done'
+    " | sha256sum | grep -q ^$sum || { echo the copy differs >&2; exit 1; }; sync"
+)
+_SET_ASIDE = (
+    'for d; do [ -e "$d/$new" ] && [ -e "$d/$v" ] || continue;'
+    ' while [ -e "$d/$old" ]; do old=$old+; done; mv "$d/$v" "$d/$old"; done'
+)
+_INSTALL = 'for d in "${2-$1}" "$1"; do [ ! -e "$d/$new" ] || mv "$d/$new" "$d/$v"; done'
+
+
+def list_commands(step: Step) -> list[str | None]:
+    """Return the command of each operation, if one suffices. The renames that replace a disk share one."""
+    return [
+        _format_replacement([other for other in step.operations if other.server == each.server])
+        if each.checksum
+        else format_command(step.kind, each)
+        for each in step.operations
+    ]
+
+
+def format_command(kind: StepKind, operation: Operation) -> str | None:
+    path, target = quote(operation.path), quote(operation.target or "")
+    if kind is StepKind.TRUNCATE:
+        return f"truncate -c -s {operation.size} {path}"
+    if kind is StepKind.MOVE_FILES:
+        return _format_moves(operation)
+    if kind is StepKind.SET_ASIDE:
+        return f"test ! -e {path} || {{ mkdir {target} && rmdir {target} && mv {path} {target}; }}"
+    if operation.archive and operation.archive.lower().endswith(".zip"):
+        return f"unzip -oq {quote(operation.archive)} -d {target}"
+    if operation.archive:
+        return f"mkdir -p {target} && tar -xf {quote(operation.archive)} -C {target}"
+    return None
+
+
+def _format_moves(operation: Operation) -> str:
+    """Return a command that raises ``acceptedEpoch`` before it removes any other evidence of the last epoch."""
+    commands = [f"cd {quote(operation.path)}"]
+    if epoch := operation.accepted_epoch:
+        is_done = f'test "$(cat {ACCEPTED_EPOCH})" -ge {epoch}'
+        commands.append(
+            f"{{ ({is_done}) 2>/dev/null || {{ printf {epoch} >epoch.new && mv epoch.new {ACCEPTED_EPOCH}; }}; }}"
+        )
+    if names := [name for name in operation.files if not (epoch and name == ACCEPTED_EPOCH)]:
+        commands.append(f'for f in {join(names)}; do test ! -e "$f" || mv "$f" .. || exit; done')
+    return f"({' && '.join(commands)})"
+
+
+def _format_replacement(renames: Sequence[Operation]) -> str:
+    paths = {"v": renames[0].path, "new": renames[-1].path, "old": renames[0].target or ""}
+    names = " ".join(f"{name}={quote(posixpath.basename(path))}" for name, path in paths.items())
+    script = f"export LC_ALL=C {names} sum={renames[0].checksum}; {_VERIFY}; {_SET_ASIDE}; {_INSTALL}"
+    return join(["sh", "-ec", script, "sh", *dict.fromkeys(posixpath.dirname(each.path) for each in renames)])

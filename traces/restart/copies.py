@@ -1,0 +1,104 @@
+"""Reads the copies of disks, and combines the logs of one disk with the snapshot of another."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from difflib import SequenceMatcher
+from itertools import product
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.disk.epoch_files import EPOCH_FILES
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.recovery import is_logged_since
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.restart.doubts import compare_logs
+from zabcheck.traces.restart.ranges import Ranges
+from zabcheck.traces.results.restart import DiskKind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.disks.account import Disk, DiskReader
+    from zabcheck.traces.restart.epochs import Epochs
+
+
+class Copies:
+    """The copies in a recording, each as the disk that a restore would give."""
+
+    def __init__(
+        self, reader: DiskReader, found: Mapping[int, Disk], disks: Sequence[Disk], epochs: Epochs
+    ) -> None:
+        """``disks`` are the ``found`` ones and the backups."""
+        self.folders: dict[Disk, str] = {}
+        # For a server without transaction logs: its snapshot, with the logs of its last epoch from a copy.
+        self.completed: dict[int, Disk] = {}
+        self.needed: list[Disk] = []  # no sound disk has their end
+        self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
+        self.omitted: list[Disk] = []  # instead of `needed`, if an established epoch omits their end
+        self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
+        for sid in sorted(found.keys() & reader.recording.layouts.keys()):
+            own = found[sid]
+            for folder, files in _join_halves(reader.recording.layouts[sid].copies):
+                copy = reader.read_repaired(sid, files, DiskKind.RESTORED)
+                if not copy.snapshot_name and (whole := combine(reader, copy, [own])):
+                    copy = replace(whole, kind=DiskKind.RESTORED)
+                    if own.lacks_logs and get_epoch(copy.last_zxid) >= own.current_epoch:
+                        self.completed[sid] = copy
+                self.folders[copy] = folder
+                self._classify(copy, disks, epochs)
+
+    def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
+        ranges = Ranges([*disks, copy])
+        end = {*ranges.list_history(copy)[-1:]}
+        holders = [
+            disk
+            for disk in disks
+            if end <= {*ranges.list_history(disk)} and not any(compare_logs([disk, copy]))
+        ]
+        later = [disk for disk in disks if disk.is_whole and disk not in holders]
+        if not end or any((disk.repaired or disk).is_sound for disk in holders):
+            newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
+            self.unlogged += [copy] * (copy.snapshot_end > newest)
+        elif not holders and epochs.is_established_after(copy.current_epoch, later):
+            self.omitted.append(copy)
+        else:
+            self.needed.append(copy)
+            self.ahead += [copy] * (not holders)
+
+
+def _join_halves(folders: Mapping[str, Sequence[Source]]) -> Iterator[tuple[str, Sequence[Source]]]:
+    """Yield the files of each copy. A folder with only logs joins the one without logs whose path is most similar."""
+    has_logs = {name: {file.basename.startswith("log.") for file in files} for name, files in folders.items()}
+    data = [name for name in folders if has_logs[name] == {False} and sort_by_zxid(folders[name], "snapshot")]
+    logs = [name for name in folders if has_logs[name] == {True}]
+    left = dict(folders)
+    for one, other in sorted(
+        product(data, logs), key=lambda pair: -SequenceMatcher(None, *pair, autojunk=False).ratio()
+    ):
+        if one in left and other in left:
+            yield one, [*left.pop(one), *left.pop(other)]
+    yield from left.items()
+
+
+def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | None:
+    """Return a sound disk with the logs and epochs of ``holder``, and the first snapshot that those logs continue."""
+    logs = sort_by_zxid(holder.files, "log")
+    for base in bases:
+        zxid = base.covered_zxid
+        is_linked = any(run.first - 1 <= zxid <= run.last for run in holder.runs) or (
+            not zxid and any(get_epoch(run.first) <= 1 == get_counter(run.first) for run in holder.runs)
+        )
+        if not (base.is_sound and base.snapshot and is_linked and base.snapshot_end <= holder.last_zxid):
+            continue
+        if not is_logged_since(holder.directory, base.snapshot_zxid) or any(compare_logs([base, holder])):
+            continue
+        oldest = max((first for first, _ in logs if first <= zxid), default=0)
+        files = [
+            base.snapshot,
+            *(log for first, log in logs if first >= oldest),
+            *(file for file in holder.files if file.basename in EPOCH_FILES),
+        ]
+        if (disk := reader.read_repaired(holder.server, files, DiskKind.COPIED)).is_sound:
+            return replace(disk, cut=disk.cut or holder.cut, is_combined=True)
+    return None

@@ -1,0 +1,75 @@
+"""Finds the epochs that a stopped ensemble has used and established, also on disks that are gone."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.history.server import State
+from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.results.server_reports import ServerMode
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.ingest.recording import OpenRecording
+
+# A later epoch would have negative zxids, so a file with a higher number is corrupt.
+MAX_EPOCH = 2**31 - 2
+
+
+class Epochs:
+    """The evidence of the logs and of all probes, which each query adds to that of some disks."""
+
+    def __init__(self, recording: OpenRecording, histories: Mapping[int, ServerHistory]) -> None:
+        self._recording = recording
+        files = recording.files.server_reports
+        probes = filter(None, (read_server_reports({sid: [file]}) for sid in files for file in files[sid]))
+        self._served = {
+            get_epoch(report.zxid or 0)
+            for each in probes
+            for report in each.reports
+            if report.mode is not ServerMode.READ_ONLY
+        } | {
+            period.epoch or 0
+            for history in histories.values()
+            for period in history.periods
+            if period.state is State.SERVING
+        }
+        lost = [
+            each.old
+            for history in histories.values()
+            for each in history.disk.replacements
+            if each.is_evident
+        ]
+        self._states = [*lost, *(history.disk for history in histories.values())]
+        # The last epoch in which a server had a disk that it later started without.
+        self.last_with_lost_disk = max((state.epoch for state in lost), default=-1)
+
+    def find_last_joined(self, disks: Iterable[Disk]) -> int:
+        """Return the highest ``currentEpoch`` that some server has had."""
+        logged = (state.persisted_epoch for state in self._states)
+        return self._select_last(*logged, *(disk.current_epoch for disk in disks))
+
+    def find_last_used(self, disks: Iterable[Disk]) -> int:
+        """Return the epoch that the next one must exceed."""
+        return self._select_last(
+            *(state.epoch for state in self._states), *(disk.accepted_epoch for disk in disks)
+        )
+
+    def _select_last(self, *epochs: int) -> int:
+        if self._recording.is_standalone:  # it has no elections
+            return 0
+        return max((each for each in (*epochs, *self._served) if each <= MAX_EPOCH), default=0)
+
+    def is_established_after(self, epoch: int, disks: Iterable[Disk]) -> bool:
+        """Return whether one of the disks is from a later epoch that a quorum has joined."""
+        later = [disk for disk in disks if disk.current_epoch > epoch]
+        ends = filter(get_counter, (disk.covered_or_logged_zxid for disk in later))
+        return (
+            any(get_epoch(zxid) > epoch for zxid in ends)
+            or any(disk.current_epoch in self._served for disk in later)
+            or self._recording.members.is_quorum(frozenset(disk.server for disk in later))
+        )
