@@ -44,7 +44,7 @@ for pattern in "^ *(server[.]|dynamicConfigFile)" dataDir; do
     for path in /conf/zoo.cfg /opt/bitnami/zookeeper/conf/zoo.cfg /etc/zookeeper/conf/zoo.cfg /etc/zookeeper/zoo.cfg \
         /opt/zookeeper/conf/zoo.cfg /opt/*zookeeper*/conf/zoo.cfg /usr/local/*zookeeper*/conf/zoo.cfg \
         /etc/kafka/zookeeper.properties /opt/kafka/config/zookeeper.properties; do
-        [ -n "$found" ] || ! grep -Eqs "$pattern" "$path" || found=$path
+        [ -n "$found" ] || [ ! -r "$path" ] || ! tr "\r" "\n" <"$path" | grep -Eq "$pattern" || found=$path
     done
 done
 [ -n "$found" ] || { echo "no zoo.cfg is in the usual places" >&2; exit 1; }
@@ -65,6 +65,12 @@ for file in *; do
     case $file in *[[:cntrl:]]*) [ "$(printf "%s." "$file" | wc -l)" -eq 0 ] || continue ;; esac
     [ -e "$file" ] || [ ! -L "$file" ] || [ "$2" != version-2 ] || printf "0/%s\n" "$file"
     [ ! -f "$file" ] || ls -iL "./$file" 2>/dev/null | { read -r inode rest && printf "%s/%s\n" "$inode" "$file"; } || true
+done'
+
+# Arguments: dataDir and dataLogDir. Prints the folders that were set aside, but no unfinished copy of a recovery plan.
+SIBLINGS='
+for folder in "$1"/version-2?* "$2"/version-2?*; do
+    case ${folder##*/} in version-2.new-*) ;; *) [ ! -d "$folder" ] || printf "%s\n" "$folder" ;; esac
 done'
 
 # Arguments: a file, and "optional" if it need not exist. Prints the file, then in 20 columns the size that it had before.
@@ -267,9 +273,14 @@ move_files() {
     for file in "$1"/*; do [ ! -f "$file" ] || mv "$file" "$2/" || return; done
 }
 
+# Prints its argument with each lone CR replaced by LF, because both end a line of a configuration.
+split_lines() {
+    printf '%s\n' "$1" | awk '{ end = sub(/\r$/, "") ? "\r" : ""; gsub(/\r/, "\n"); print $0 end }'
+}
+
 # Prints the values of the keys that match the regular expression $1.
 list_values() {
-    printf '%s\n' "$settings" | sed -n "s/[[:space:]]*\$//; s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*//p"
+    split_lines "$settings" | sed -n "s/[[:space:]]*\$//; s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*//p"
 }
 
 get_setting() {
@@ -393,6 +404,14 @@ note_misplaced() {
     list_files "$staging/listed" "$1" version-2 "/$2\\." 2>/dev/null && [ -s "$staging/listed" ] || return 0
     warn "ZooKeeper does not start with $2.* files in '$1/version-2'; they are left out"
     while IFS=/ read -r _ file; do printf '%s\n' "$1/version-2/$file"; done <"$staging/listed" >>"$target/misplaced-files.txt"
+}
+
+note_siblings() {
+    if capture read_output sh -c "$SIBLINGS" sh "$data" "${data_log:-$data}"; then
+        sort -u "$staging/output" | sed "s/.*/collect-recording: note: '&' is not collected, and may have later data/" >&2
+    else
+        warn "cannot list the folders beside version-2: $error"
+    fi
 }
 
 copy_logs() {
@@ -535,10 +554,10 @@ else
     [ -z "$dynamic$(list_values 'server\.[0-9]*')" ] || warn "cannot read '$data/myid'${error:+: $error}"
 fi
 
-printf '%s\n' "$settings" | remove_secrets >"$target/zoo.cfg"
+split_lines "$settings" | remove_secrets >"$target/zoo.cfg"
 if [ -n "$dynamic" ]; then
     if capture read_file "$dynamic"; then
-        printf '%s\n' "$output" | remove_secrets >"$target/${dynamic##*/}"
+        split_lines "$output" | remove_secrets >"$target/${dynamic##*/}"
         settings=$(printf '%s\n' "$settings" "$output")
     else
         warn "cannot copy '$dynamic': $error"
@@ -573,4 +592,5 @@ if [ -n "$data_log" ] && [ "${data_log%/}" != "${data%/}" ]; then
     note_misplaced "$data" log
     note_misplaced "$data_log" snapshot
 fi
+[ -z "$is_whole" ] || note_siblings
 finish

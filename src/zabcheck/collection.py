@@ -51,7 +51,7 @@ _WATCH_FOLDER = f'read -r _; sleep {CLEANUP_SECONDS + 1}; rm -rf -- "$1"'
 # A host from a server's configuration reaches ssh, and perhaps the shell of a ProxyCommand.
 _HOST = re.compile(r"[A-Za-z0-9:][A-Za-z0-9._:-]*")
 _WILDCARD_HOST = re.compile(r"[0.:]+")
-_SCRIPT_MESSAGE = re.compile(r"^collect-recording: (read|paused|warning:|error:) (.*)", re.MULTILINE)
+_SCRIPT_MESSAGE = re.compile(r"^collect-recording: (read|paused|note:|warning:|error:) (.*)", re.MULTILINE)
 
 
 class Member:
@@ -89,6 +89,11 @@ class Member:
         if (code := self._process.returncode) and not self._read_messages("error:") + self._stop_reasons:
             gaps.append(f"the script exited with {code}")
         return gaps
+
+    @property
+    def notes(self) -> list[str]:
+        """The remarks that leave the collection complete, except the one that `read_probe` repeats."""
+        return [note for note in self._read_messages("note:") if not note.startswith("no response to srvr")]
 
     @property
     def has_read_disk(self) -> bool:

@@ -110,6 +110,19 @@ def test_captures_the_ports_of_dynamic_and_ipv6_server_lines(tmp_path):
         assert (tmp_path / "out/s2" / name).read_bytes() == (tmp_path / name).read_bytes()
 
 
+@pytest.mark.parametrize("end", ["\r", "\r\n", "\n"])
+def test_reads_configurations_and_removes_secrets_with_any_line_end(tmp_path, end):
+    create_server(tmp_path)
+    settings = ["dataDir=data", "dataLogDir=txn log", "dynamicConfigFile=zoo.cfg.dynamic"]
+    for name, lines in (files := {"zoo.cfg": settings, "zoo.cfg.dynamic": ["server.2=a:1:2"]}).items():
+        (tmp_path / name).write_text(end.join(["# hunter2", "password=hun\\", "ter2", *lines, ""]))
+    done = collect(tmp_path, "zoo.cfg", "logs", "out")
+    assert (done.returncode, done.stderr) == (0, "")
+    assert read_data_files(tmp_path / "out/s2") == DATA_FILES
+    for name, lines in files.items():
+        assert (tmp_path / "out/s2" / name).read_text().splitlines() == ["#", "password=REMOVED", *lines]
+
+
 def test_copies_the_files_if_tcpdump_fails(tmp_path):
     create_server(tmp_path, "server.2=a:2888:3888\n")
     done = collect(tmp_path, "zoo.cfg", "logs", "out", "1", mocks={"tcpdump": "exit 1"})

@@ -133,6 +133,17 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
     assert Path("out.tar.gz").stat().st_mode & 0o777 == 0o600
 
 
+def test_notes_the_folders_that_were_set_aside(zabcheck, hosts):
+    (hosts / "zk1/data/version-2.bak").mkdir()
+    (hosts / "zk2/txn log/version-2").rename(hosts / "zk2/txn log/version-2_old")
+    (hosts / "zk3/data/version-2.new-abcdef").mkdir()
+    (hosts / "zk3/data/version-2.txt").touch()
+    outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
+    assert (outcome.status, outcome.out.count("Note:")) == (0, 2)
+    for folder in ("zk1: './data/version-2.bak'", "zk2: './txn log/version-2_old'"):
+        assert f"Note: {folder} is not collected, and may have later data" in " ".join(outcome.out.split())
+
+
 def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
     (hosts / "zk3/hook").write_text("sleep 0.05")
     assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 0

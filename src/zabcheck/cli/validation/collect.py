@@ -159,6 +159,7 @@ def _summarize(collection: Collection, output: str) -> Summary:
         facts = filter(None, (member.name, member.config_path, probe and f"srvr: {sanitize_name(probe)}"))
         label = "Server" if member.sid is None else f"Server {member.sid}"
         details.append(Field(label, sanitize_line(", ".join(facts))))
+        details += [Field("Note", sanitize_line(f"{member.name}: {note}")) for note in member.notes]
     details.append(
         Field("Contains", "all znode values and ACLs in the copied data directories; share it with care")
     )
