@@ -1,9 +1,9 @@
 """A seeded campaign that carries out zabcheck's recovery plans on Apache ZooKeeper.
 
 `record` stops busy ensembles and damages their disks. It draws from the builds of `tests.real.jars`. `score`
-follows the plan for each set on real servers, and exits with 1 if a target is missed. It saves each trial in
-FOLDER/trials and does not repeat it, so delete that folder after a change to zabcheck. A set keeps its ports: without
-network namespaces, which need root, score with one job.
+follows the plan for each set on real servers, in the worst start order that it permits, and validates the result. It
+exits with 1 if a target is missed. It saves each trial in FOLDER/trials and does not repeat it, so delete that folder
+after a change to zabcheck. A set keeps its ports: without network namespaces, which need root, score with one job.
 """
 
 from __future__ import annotations

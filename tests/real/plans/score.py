@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING, NamedTuple
 
-from tests.real.diagnosis.disk import contains, read_content, read_log
 from tests.real.diagnosis.observe import FAILURE_NAME
-from tests.real.diagnosis.random_operator.run import name_transaction
 from tests.real.diagnosis.score import count_errors, count_share, format_figure, list_recordings
 from tests.real.diagnosis.truth import OBSERVATION_NAME
+from tests.real.plans.disks import read_disk
 from tests.real.plans.record import SERVERS_NAME, load_set
 from tests.real.plans.trial import Trial
 
@@ -18,32 +18,64 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from tests.real.diagnosis.score import Figure
+    from tests.real.plans.disks import Disk
+    from tests.real.plans.record import StoppedSet
 
 TARGET_PERCENT = 90
+RECENT_RESTORE, SET_ASIDE, SUPPLIED_COPY, DAMAGED_LEADER = KINDS = (
+    "a restore within an epoch",
+    "a set-aside folder",
+    "a set-aside folder in the recording",
+    "a damaged server that has led",
+)
 
 
 class Result(NamedTuple):
     trial: Trial
     has_sufficient_copy: bool
-    """whether one server has a snapshot, and all acknowledged markers that any disk has"""
+    """whether `can_keep_all` holds for the supplied disks and copies"""
     named: set[str]
     """the markers that some disk had, and that were lost as the plan said"""
     unnamed: set[str]
     outsiders: set[int]
     """the started servers that are not in the configuration in force"""
+    reuses_epoch: bool
+    kinds: list[str]
+
+    @property
+    def has_avoidable_loss(self) -> bool:
+        return self.has_sufficient_copy and bool(self.named or self.unnamed)
+
+    @property
+    def has_wrong_count(self) -> bool:
+        bounds = self.trial.count_bounds
+        return any(not bounds[0] <= count <= bounds[1] for count in self.trial.node_counts)
 
 
-def read_markers(home: Path, acknowledged: Collection[str]) -> set[str]:
-    """Return the acknowledged markers in a server's intact records and in its snapshots."""
-    logged = {
-        name_transaction(each)
-        for log in home.glob("*/version-2/log.*")
-        for each in read_log(log.read_bytes())
+def can_keep_all(disks: Sequence[Disk], damaged: Sequence[Disk]) -> bool:
+    """Return whether one snapshot has all supplied markers, together with its own log or a damaged server's."""
+    supplied = set().union(*(disk.markers for disk in disks))
+    return any(
+        markers | log.replay(zxid) == supplied
+        for disk in disks
+        for zxid, markers in disk.snapshots.items()
+        for log in (disk, *damaged)
+    )
+
+
+def list_kinds(
+    stopped: StoppedSet, disks: Mapping[str, Disk], copies: Sequence[Disk], trial: Trial
+) -> list[str]:
+    history = "\n".join(stopped.history)
+    restores = " ".join(re.findall(r"(?:restore_recent|set_aside) .*", history))
+    epochs = {disks[sid].last_zxid >> 32 for sid in re.findall(r"server (\d+): all", restores)}
+    applies = {
+        RECENT_RESTORE: max(stopped.acknowledged.values()) >> 32 in epochs,
+        SET_ASIDE: copies,
+        SUPPLIED_COPY: copies and trial.has_copies,
+        DAMAGED_LEADER: re.search(r"let_damaged_server_lead \(server (\d+), leader \1\)", history),
     }
-    snapshots = [read_content(path) for path in home.glob("*/version-2/snapshot.*")]
-    return {
-        path for path in acknowledged if path in logged or any(contains(each, path) for each in snapshots)
-    }
+    return list(filter(applies.get, KINDS))
 
 
 def select_named(lost: Mapping[str, int], loss: Mapping) -> set[str]:
@@ -56,16 +88,33 @@ def select_named(lost: Mapping[str, int], loss: Mapping) -> set[str]:
 
 def score_set(folder: Path, trial: Trial) -> Result:
     stopped = load_set(folder)
-    markers = {home: read_markers(home, stopped.acknowledged) for home in (folder / SERVERS_NAME).iterdir()}
-    supplied = set().union(*markers.values())
-    lost = {path: stopped.acknowledged[path] for path in supplied - {*trial.markers}} if trial.started else {}
+    homes = {sid: folder / SERVERS_NAME / name for sid, name in stopped.homes.items()}
+    own = {sid: read_disk(home, stopped.acknowledged) for sid, home in homes.items()}
+    copies = [
+        read_disk(home, stopped.acknowledged, name)
+        for home in homes.values()
+        for name in {path.name for path in home.glob("*/version-2?*")}
+    ]
+    disks = [*own.values(), *(copies if trial.has_copies else ())]
+    # The recorder removes the first marker from one server, which may pass its tree on to others.
+    has_damage = any(step.startswith("let_damaged_server_lead") for step in stopped.history)
+    removed = next(iter(stopped.acknowledged))
+    damaged = [disk for disk in disks if has_damage and removed not in disk.loaded_markers]
+    supplied = set().union(*(disk.markers for disk in disks))
+    lost = (
+        {path: stopped.acknowledged[path] for path in supplied - {*trial.markers}}
+        if trial.node_counts
+        else {}
+    )
     named = select_named(lost, trial.loss) if lost else set()
     return Result(
         trial,
-        any(own == supplied and any(home.glob("*/version-2/snapshot.*")) for home, own in markers.items()),
+        can_keep_all(disks, damaged),
         named,
         lost.keys() - named,
         {*trial.started} - {*stopped.members},
+        trial.first_epoch is not None and trial.first_epoch <= max(disk.highest_epoch for disk in disks),
+        list_kinds(stopped, own, copies, trial),
     )
 
 
@@ -73,8 +122,22 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
     sufficient = [result.trial for result in results if result.has_sufficient_copy]
     followed = [result for result in results if result.trial.started]
     return [
+        *(count_share(f"sets with {kind}", [kind in each.kinds for each in results]) for kind in KINDS),
+        count_share(
+            "the steps have a start order", [each.trial.steps.count("start") > 1 for each in followed]
+        ),
+        count_share("the alternative is taken", [each.trial.is_alternative for each in followed]),
+        count_errors("avoidable loss, named or not", [each.has_avoidable_loss for each in followed]),
         count_errors("loses a write that the plan does not name", [bool(each.unnamed) for each in followed]),
         count_share("loses a write that the plan names", [bool(each.named) for each in followed]),
+        count_errors(
+            "the node count is outside the plan's bounds", [each.has_wrong_count for each in followed]
+        ),
+        count_errors(
+            "the new epoch is not above all supplied ones", [each.reuses_epoch for each in followed]
+        ),
+        count_errors("diverged afterwards", [each.trial.is_diverged for each in followed]),
+        count_share("healthy afterwards", [each.trial.final_status == "healthy" for each in followed]),
         count_errors("two leaders", [each.trial.most_leaders > 1 for each in followed]),
         count_errors("starts a retired server", [bool(each.outsiders) for each in followed]),
         count_errors("the steps do not restore service", [not each.trial.is_serving for each in followed]),
@@ -102,8 +165,14 @@ def score(folder: Path, trials: Path, seeds: Collection[int] | None) -> bool:
         notes = {
             f"doubts: {', '.join(trial.doubts)}": trial.doubts,
             "choice": trial.is_choice,
+            "alternative": trial.is_alternative,
             f"loses {len(result.named)} named": result.named,
             f"LOSES {sorted(result.unnamed)}": result.unnamed,
+            "AVOIDABLE LOSS": result.has_avoidable_loss,
+            f"NODE COUNTS {trial.node_counts} OUTSIDE {trial.count_bounds}": result.has_wrong_count,
+            f"LOW EPOCH {trial.first_epoch}": result.reuses_epoch,
+            "DIVERGED": trial.is_diverged,
+            f"then {trial.final_status}": trial.final_status,
             "NO SERVICE": not trial.is_serving,
             "no sufficient copy": not result.has_sufficient_copy,
             "DIFFERENT PLANS": not trial.is_plan_shared,

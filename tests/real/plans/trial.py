@@ -1,7 +1,8 @@
 """Installs a stopped set, asks zabcheck for its plan, carries out the JSON steps, and observes the servers.
 
-The program knows nothing about the damage. Of several choices it takes a random one, and it takes a fallback because
-no lost log will return. `run_plans` runs this module as a process, which reads a pickled `Job` from its standard input.
+The program knows nothing about the damage. It takes the first choice, the alternative on odd seeds, and a fallback
+because no lost log will return. `run_plans` runs this module as a process, which reads a pickled `Job` from its
+standard input.
 """
 
 from __future__ import annotations
@@ -9,11 +10,10 @@ from __future__ import annotations
 import io
 import json
 import pickle
-import random
+import re
 import shutil
 import subprocess
 import sys
-import time
 from contextlib import redirect_stdout
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -24,6 +24,7 @@ from kazoo.protocol.serialization import GetChildren, Sync
 from tests.real.diagnosis.cluster import Cluster, Server, parse_srvr, poll
 from tests.real.diagnosis.observe import save_observation
 from tests.real.diagnosis.session import open_session, read_trees
+from tests.real.plans.disks import read_disk
 from tests.real.plans.record import SERVERS_NAME, load_set
 from zabcheck.cli.main import main as run_zabcheck
 
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from tests.real.diagnosis.observe import Job
+    from tests.real.plans.disks import Disk
     from tests.real.plans.record import StoppedSet
 
 COLLECT_SCRIPT = Path(__file__).parents[3] / "docs/collect-recording.sh"
@@ -55,13 +57,24 @@ class Trial:
     """whether `validate` has the plan of `check restart`, if it has one"""
     has_named_config: bool = False
     """whether the first plan asked for the list in force, which the program then gave"""
+    has_copies: bool = False
+    """whether the recording includes the folders beside version-2, which the collection script omits"""
     steps: list[str] = field(default_factory=list)
     is_choice: bool = False
+    is_alternative: bool = False
     loss: dict | None = None
     started: list[int] = field(default_factory=list)
     most_leaders: int = 0
     is_serving: bool = False
-    """whether all members serve one tree under one leader, with about the number of znodes that the plan gives"""
+    """whether all members serve one tree under one leader"""
+    first_epoch: int | None = None
+    """of the first leader that served"""
+    node_counts: list[int] = field(default_factory=list)
+    count_bounds: list[int] = field(default_factory=list)
+    """the lowest and the highest node count that the plan gives"""
+    final_status: str | None = None
+    """of `validate` after the steps"""
+    is_diverged: bool = False
     markers: list[str] = field(default_factory=list)
     """the children of the root that every serving server has"""
 
@@ -100,39 +113,68 @@ def collect(servers: Iterable[Server], target: Path, *, has_script: bool) -> Non
             shutil.copytree(server.home, target / f"s{server.sid}", ignore=shutil.ignore_patterns("conf"))
 
 
-def request_plan(screen: Path, *arguments: object) -> dict | None:
-    """Run zabcheck, save its output, and return its plan."""
+def request_report(screen: Path, *arguments: object) -> dict:
+    """Run zabcheck, save its output, and return its JSON report."""
     with redirect_stdout(io.StringIO()) as text:
         run_zabcheck([*map(str, arguments), "--json", str(report := screen.with_suffix(".json"))])
     screen.write_text(text.getvalue())
-    return json.loads(report.read_text())["plan"]
+    return json.loads(report.read_text())
 
 
-def follow(steps: Iterable[Mapping], servers: Mapping[int, Server], trial: Trial, rng: random.Random) -> None:
+def is_voter(server: Server) -> bool:
+    config = "\n".join(path.read_text() for path in server.home.glob("zoo.cfg*"))
+    return not re.search(rf"server\.{server.sid}=.*:observer", config)
+
+
+def select_worst_quorum(disks: Mapping[int, Disk], size: int) -> list[int]:
+    """Return the voters with the lowest votes, unless another quorum elects a leader that loads fewer markers."""
+    ranked = sorted(disks, key=lambda sid: (*disks[sid].vote, sid))
+    leaders = sorted(ranked[size - 1 :], key=lambda sid: len(disks[sid].loaded_markers))
+    return ranked[: size - 1] + leaders[:1]
+
+
+def follow(
+    steps: Iterable[Mapping], servers: Mapping[int, Server], stopped: StoppedSet, trial: Trial
+) -> None:
+    """Carry out the steps in the worst order that they permit."""
+
     def is_settled() -> bool:
-        modes = [servers[sid].ask_mode() for sid in trial.started]
-        trial.most_leaders = max(trial.most_leaders, modes.count("leader") + modes.count("standalone"))
+        responses = [parse_srvr(servers[sid].ask_srvr()) for sid in trial.started]
+        leaders = [each for each in responses if each.get("Mode") in ("leader", "standalone")]
+        trial.most_leaders = max(trial.most_leaders, len(leaders))
+        if leaders and trial.first_epoch is None:
+            trial.first_epoch = int(leaders[0]["Zxid"], 16) >> 32
+        modes = [each.get("Mode") for each in responses]
         return "leader" in modes and all(modes)
 
+    def start(group: Iterable[int]) -> None:
+        if waiting := [sid for sid in group if sid not in trial.started]:
+            for sid in waiting:
+                servers[sid].start()
+            trial.started += waiting
+            poll(lambda: is_settled() or not all(servers[sid].is_running for sid in trial.started), PATIENCE)
+
+    voters = {sid for sid in stopped.members if is_voter(servers[sid])}
     for step in steps:
         trial.steps.append(step["kind"])
         change_files(step, {sid: server.home for sid, server in servers.items()})
         if step["kind"] == "start":
-            waits = rng.random() < 0.6  # for the first quorum; otherwise all start together
-            for sid in rng.sample(step["servers"], len(step["servers"])):
-                servers[sid].start()
-                trial.started.append(sid)
-                if waits and 2 * len(trial.started) > len(step["servers"]):
-                    poll(is_settled, PATIENCE / 6)  # an observer may be among them
-            poll(is_settled, PATIENCE)
+            if not trial.started:
+                permitted = voters.intersection(step["servers"])
+                disks = {sid: read_disk(servers[sid].home, stopped.acknowledged) for sid in permitted}
+                start(select_worst_quorum(disks, len(voters) // 2 + 1))
+            elif not is_settled():
+                return  # a later group must wait until the started servers serve
+            start(step["servers"])
         elif step["kind"] == "verify":
-            verify([servers[sid] for sid in step["servers"]], step["znode_count"], trial)
+            observe([servers[sid] for sid in stopped.members], trial)
+            trial.count_bounds = [step["min_znode_count"], step["znode_count"]]
             trial.is_serving &= is_settled()
 
 
-def verify(servers: list[Server], znode_count: int, trial: Trial) -> None:
+def observe(servers: list[Server], trial: Trial) -> None:
     serving = [server for server in servers if server.ask_mode()]
-    counts = [int(parse_srvr(server.ask_srvr())["Node count"]) for server in serving]
+    trial.node_counts = [int(parse_srvr(server.ask_srvr())["Node count"]) for server in serving]
     children = []
     for server in serving:
         with open_session(server) as session:
@@ -140,30 +182,53 @@ def verify(servers: list[Server], znode_count: int, trial: Trial) -> None:
             children.append({f"/{name}" for name in session.call(GetChildren("/", None))})
     trial.markers = sorted(set.intersection(*children)) if children else []
     trees = read_trees(serving)
-    is_count_right = all(abs(count - znode_count) <= 0.15 * znode_count for count in counts)
-    trial.is_serving = serving == servers and is_count_right and trees == trees[:1] * len(trees)
+    trial.is_serving = serving == servers and trees == trees[:1] * len(trees)
+
+
+def verify(servers: list[Server], znode_count: int, trial: Trial) -> None:
+    """Observe the servers for a program of release 0.5.0, whose plans have no lowest node count."""
+    observe(servers, trial)
+    trial.is_serving &= all(abs(count - znode_count) <= 0.15 * znode_count for count in trial.node_counts)
+
+
+def collect_and_kill(cluster: Cluster, target: Path, *, has_script: bool) -> None:
+    if not has_script:  # only the script probes, and copes with files that change
+        for server in cluster.servers:
+            (server.home / "srvr.txt").write_text(server.probe().format())
+        cluster.kill_all()
+    collect(cluster.servers, target, has_script=has_script)
+    cluster.kill_all()
 
 
 def main(job: Job) -> None:
     job.prepare_loopback()
     job.target.mkdir(parents=True)
-    stopped, rng = load_set(job.plan.folder), random.Random(f"trial {job.plan.seed} {time.time()}")
+    stopped, has_script = load_set(job.plan.folder), job.plan.seed % 3 == 0
     servers, recording = install(stopped, job), job.scratch / "recording"
-    collect(servers.values(), recording, has_script=job.plan.seed % 3 == 0)
-    own = request_plan(job.target / "validate.txt", "validate", recording)
+    collect(servers.values(), recording, has_script=has_script)
+    own = request_report(job.target / "validate.txt", "validate", recording)["plan"]
     check = ("check", "restart", "--from", recording)
-    plan = request_plan(job.target / "check.txt", *check)
-    trial = Trial([doubt["kind"] for doubt in plan["doubts"]], is_plan_shared=own in (None, plan))
-    if "differing server lists" in trial.doubts:
+    plan = request_report(job.target / "check.txt", *check)["plan"]
+    doubts = [doubt["kind"] for doubt in plan["doubts"]]
+    trial = Trial(doubts, is_plan_shared=own in (None, plan), has_copies=not has_script)
+    if "differing server lists" in doubts:
         config = servers[stopped.members[-1]].home / "zoo.cfg"
-        plan, trial.has_named_config = (
-            request_plan(job.target / "again.txt", *check, "--quorum", config),
-            True,
-        )
-    procedure = rng.choice(plan["choices"]) if plan["choices"] else plan
+        plan = request_report(job.target / "again.txt", *check, "--quorum", config)["plan"]
+        trial.has_named_config = True
+    trial.is_alternative = bool(plan["alternative"] and job.plan.seed % 2)
+    procedure = plan["alternative"] if trial.is_alternative else next(iter(plan["choices"]), plan)
     trial.is_choice, trial.loss = bool(plan["choices"]), procedure["loss"]
     try:
-        follow(procedure["steps"], servers, trial, rng)
+        follow(procedure["steps"], servers, stopped, trial)
+        if trial.started:
+            members = Cluster(job.scratch, [], servers=[servers[sid] for sid in stopped.members])
+            collect_and_kill(members, job.target / "after", has_script=has_script)
+            report = request_report(job.target / "after.txt", "validate", job.target / "after")
+            trial.final_status = report["status"]
+            # Another status may outrank a divergence.
+            trial.is_diverged = report["status"] == "diverged" or bool(
+                (report["replicas"] or {}).get("diverged")
+            )
     finally:
         Cluster(job.scratch, [], servers=list(servers.values())).kill_all()
         for server in servers.values():
