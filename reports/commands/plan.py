@@ -57,7 +57,12 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         "alternative": plan.alternative and _serialize_procedure(plan.alternative),
         "ignored_copies": list(plan.ignored_copies),
         "choices": [
-            {"source": each.source, "folder": each.folder, **_serialize_procedure(each)}
+            {
+                "source": each.source,
+                "folder": each.folder,
+                "snapshot_source": each.snapshot_source,
+                **_serialize_procedure(each),
+            }
             for each in plan.choices
         ],
         "doubts": [serialize(doubt, json_keys.DOUBT) for doubt in plan.doubts],

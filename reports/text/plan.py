@@ -87,12 +87,9 @@ def _summarize_change(step: Step, servers: str) -> str:
         }
         return f"on {servers}, {', and '.join(filter(parts.get, parts))}"
     if step.kind is StepKind.SET_ASIDE and any(each.checksum for each in operations):
-        return (
-            f"on {servers}{' in turn' * (len(step.servers) > 1)}, verify the copy and exchange it for the old data; "
-            "if that fails, start no server, and copy again or get a new plan"
-        )
+        return f"on {servers}{' in turn' * (len(step.servers) > 1)}, verify the copy and use it; stop if this fails"
     if step.kind is StepKind.SET_ASIDE:
-        return f"on {servers}, set the data aside; keep or write the myid"
+        return f"on {servers}, set the data aside"
     if operations[0].archive:
         return "on this machine, unpack the backup"
     origin = "this machine" if step.source is None else f"server {step.source}"
@@ -100,8 +97,8 @@ def _summarize_change(step: Step, servers: str) -> str:
         name.startswith("log.") and name.endswith(".gz") for each in operations for name in each.files
     )
     return (
-        f"copy these files from {origin} to {servers}, owned by ZooKeeper's user"
-        f"{', and decompress log.*.gz' * is_compressed}; each server needs its own myid and zoo.cfg"
+        f"copy from {origin} to {servers}, with the same file owner"
+        + ", and decompress log.*.gz" * is_compressed
     )
 
 
@@ -164,7 +161,10 @@ def describe_loss(loss: Loss) -> str:
 
 
 def _name_source(choice: Procedure) -> str:
-    return f"the copy {choice.folder}" if choice.folder else f"the data of server {choice.source}"
+    name = f"the copy {choice.folder}" if choice.folder else f"server {choice.source}"
+    if choice.snapshot_source is None:
+        return f"the data of {name}"
+    return f"the logs of {name} with a snapshot of server {choice.snapshot_source}"
 
 
 def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
@@ -181,7 +181,8 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Action", f"{reason}, so decide {decision}; restart the clients afterwards"
     for choice in plan.choices if len(plan.choices) > 1 or not plan.doubts else ():
         loss = f"loses {describe_loss(choice.loss) or 'nothing that was supplied'}"
-        yield ("Keep copy", f"{choice.folder} {loss}") if choice.folder else (f"Keep {choice.source}", loss)
+        label = f"Keep {choice.source}" + f"+{choice.snapshot_source}" * (choice.snapshot_source is not None)
+        yield ("Keep copy", f"{choice.folder}: {loss}") if choice.folder else (label, loss)
     if plan.ignored_copies:
         yield (
             "Not used",

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 # because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
 _VERIFY = (
     'for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum log.* snapshot.* *Epoch) 2>/dev/null | sort; echo; done'
-    " | sha256sum | grep -q ^$sum || { echo the copy differs >&2; exit 1; }; sync"
+    " | sha256sum | grep -q ^$sum || { echo wrong copy: copy again, or get a new plan >&2; exit 1; }; sync"
 )
 _SET_ASIDE = (
     'for d; do [ -e "$d/$new" ] && [ -e "$d/$v" ] || continue;'
@@ -54,15 +54,16 @@ def format_command(kind: StepKind, operation: Operation) -> str | None:
 
 def _format_moves(operation: Operation) -> str:
     """Return a command that raises ``acceptedEpoch`` before it removes any other evidence of the last epoch."""
-    commands = [f"cd {quote(operation.path)}"]
+    commands, names = [], operation.files
     if epoch := operation.accepted_epoch:
-        is_done = f'test "$(cat {ACCEPTED_EPOCH})" -ge {epoch}'
+        names = tuple(name for name in names if name != ACCEPTED_EPOCH)
         commands.append(
-            f"{{ ({is_done}) 2>/dev/null || {{ printf {epoch} >epoch.new && mv epoch.new {ACCEPTED_EPOCH}; }}; }}"
+            f'f={quote(f"{operation.path}/{ACCEPTED_EPOCH}")}; (test "$(cat "$f")" -ge {epoch}) 2>/dev/null'
+            f' || {{ printf {epoch} >"$f.new" && chmod 644 "$f.new" && mv "$f.new" "$f"; }}'
         )
-    if names := [name for name in operation.files if not (epoch and name == ACCEPTED_EPOCH)]:
-        commands.append(f'for f in {join(names)}; do test ! -e "$f" || mv "$f" .. || exit; done')
-    return f"({' && '.join(commands)})"
+    paths = (quote(f"{operation.path}/{name}") for name in names)
+    commands += (f"test ! -e {path} || mv {path} {quote(operation.target or '')}" for path in paths)
+    return " && ".join(f"({each})" for each in commands) if commands[1:] else commands[0]
 
 
 def _format_replacement(renames: Sequence[Operation]) -> str:

@@ -232,6 +232,10 @@ def list_disk_assumptions(
     yield "no server served during or after collection"
     if result.only_myid:
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
+    if result.without_myid:
+        yield f"the myid and the zoo.cfg of {format_servers(result.without_myid)} are in place"
+    if result.has_leader_mismatch:
+        yield "the trees are right, and a leader that lacked znodes wrote the digests that they fail"
     if result.moved_logs:
         yield f"the last transaction logs of {format_servers(result.moved_logs)} are in the copies"
     if result.is_config_given:

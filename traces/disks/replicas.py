@@ -348,7 +348,10 @@ class _Comparator:
             self._mismatches += filter(None, map(self._confirm_inherited_mismatch, trees))
         # A transaction's digest describes its leader's tree, so it accuses nobody if that may be an incomplete one.
         self._mismatches += [
-            tree.mismatch
+            replace(
+                tree.mismatch,
+                may_be_leaders=not diff.difference_count and self._may_exceed_leader(tree, history),
+            )
             for tree in trees
             if tree.mismatch
             and (tree.snapshot_mismatch or not incomplete or tree.server in incomplete)
@@ -372,6 +375,16 @@ class _Comparator:
         """Return a mismatch that later digests hide, if an older snapshot and the logs do give the leader's tree."""
         if (mismatch := tree.inherited_mismatch) is None or tree.mismatch:
             return None
+        return replace(mismatch, server=tree.server) if self._fits_older_snapshot(tree, mismatch) else None
+
+    def _may_exceed_leader(self, tree: RebuiltTree, history: History) -> bool:
+        """Return whether nothing shows that the tree is at fault. A digest is a sum, to which each znode adds."""
+        mismatch = tree.mismatch
+        if mismatch is None or mismatch.is_in_snapshot or mismatch.actual < mismatch.expected:
+            return False
+        return self._stays_within(history, tree) and not self._fits_older_snapshot(tree, mismatch)
+
+    def _fits_older_snapshot(self, tree: RebuiltTree, mismatch: DigestMismatch) -> bool:
         for zxid, source in self._disks[tree.server].snapshots:
             plan = plan_replay(
                 (zxid, zxid), mismatch.zxid, (), self._epoch_links, self._list_runs(tree.server)
@@ -382,8 +395,8 @@ class _Comparator:
                     and zxid < tree.snapshot_start
                     and build_trees(TreeInput(source, plan.segments))[0].tree.digest == mismatch.expected
                 ):
-                    return replace(mismatch, server=tree.server)
-        return None
+                    return True
+        return False
 
     def _summarize_tree(self, rebuilt: RebuiltTree, history: History) -> Replica:
         last_zxid, inherited = self._votes[rebuilt.server].zxid, rebuilt.inherited_mismatch

@@ -23,30 +23,38 @@ if TYPE_CHECKING:
     from zabcheck.traces.restart.epochs import Epochs
 
 
-class Copies:
-    """The copies in a recording, each as the disk that a restore would give."""
+def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str]:
+    """Return the folder of each copy, by the disk that its restore would give. Logs alone get the server's snapshot."""
+    folders = {}
+    for sid in sorted(found.keys() & reader.recording.layouts.keys()):
+        for folder, files in _join_halves(reader.recording.layouts[sid].copies):
+            copy = reader.read_repaired(sid, files, DiskKind.RESTORED)
+            if not copy.snapshot_name and (whole := combine(reader, copy, [found[sid]])):
+                copy = replace(whole, kind=DiskKind.RESTORED)
+            folders[copy] = folder
+    return folders
 
-    def __init__(
-        self, reader: DiskReader, found: Mapping[int, Disk], disks: Sequence[Disk], epochs: Epochs
-    ) -> None:
-        """``disks`` are the ``found`` ones and the backups."""
-        self.folders: dict[Disk, str] = {}
+
+class Copies:
+    """The copies in a recording, compared with the servers' disks and backups."""
+
+    def __init__(self, folders: Mapping[Disk, str], disks: Sequence[Disk], epochs: Epochs) -> None:
+        self.folders = folders
         # For a server without transaction logs: its snapshot, with the logs of its last epoch from a copy.
-        self.completed: dict[int, Disk] = {}
+        self.completed = {
+            disk.server: copy
+            for copy, disk in product(folders, disks)
+            if disk.lacks_logs
+            and copy.is_combined
+            and copy.snapshot == disk.snapshot
+            and get_epoch(copy.last_zxid) >= disk.current_epoch
+        }
         self.needed: list[Disk] = []  # no sound disk has their end
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
         self.omitted: list[Disk] = []  # instead of `needed`, if an established epoch omits their end
         self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
-        for sid in sorted(found.keys() & reader.recording.layouts.keys()):
-            own = found[sid]
-            for folder, files in _join_halves(reader.recording.layouts[sid].copies):
-                copy = reader.read_repaired(sid, files, DiskKind.RESTORED)
-                if not copy.snapshot_name and (whole := combine(reader, copy, [own])):
-                    copy = replace(whole, kind=DiskKind.RESTORED)
-                    if own.lacks_logs and get_epoch(copy.last_zxid) >= own.current_epoch:
-                        self.completed[sid] = copy
-                self.folders[copy] = folder
-                self._classify(copy, disks, epochs)
+        for copy in folders:
+            self._classify(copy, disks, epochs)
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
         ranges = Ranges([*disks, copy])
@@ -85,15 +93,9 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
     """Return a sound disk with the logs and epochs of ``holder``, and the first snapshot that those logs continue."""
     logs = sort_by_zxid(holder.files, "log")
     for base in bases:
-        zxid = base.covered_zxid
-        is_linked = any(run.first - 1 <= zxid <= run.last for run in holder.runs) or (
-            not zxid and any(get_epoch(run.first) <= 1 == get_counter(run.first) for run in holder.runs)
-        )
-        if not (base.is_sound and base.snapshot and is_linked and base.snapshot_end <= holder.last_zxid):
+        if base.snapshot is None or base.recovery.damage or not _continues(holder, base):
             continue
-        if not is_logged_since(holder.directory, base.snapshot_zxid) or any(compare_logs([base, holder])):
-            continue
-        oldest = max((first for first, _ in logs if first <= zxid), default=0)
+        oldest = max((first for first, _ in logs if first <= base.covered_zxid), default=0)
         files = [
             base.snapshot,
             *(log for first, log in logs if first >= oldest),
@@ -102,3 +104,24 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
         if (disk := reader.read_repaired(holder.server, files, DiskKind.COPIED)).is_sound:
             return replace(disk, cut=disk.cut or holder.cut, is_combined=True)
     return None
+
+
+def _continues(holder: Disk, base: Disk) -> bool:
+    """Return whether the logs of one disk have all transactions after the snapshot of another."""
+    zxid = base.covered_zxid
+    is_linked = any(
+        run.first - 1 <= zxid <= run.last if zxid else get_epoch(run.first) <= 1 == get_counter(run.first)
+        for run in holder.runs
+    )
+    # Two sound disks with different trees may have two histories, unless they share a record since the snapshot.
+    is_related = not holder.is_sound or any(
+        max(one.first, other.first, zxid) <= min(one.last, other.last)
+        for one, other in product(holder.runs, base.runs)
+    )
+    return (
+        is_linked
+        and is_related
+        and base.snapshot_end <= holder.last_zxid
+        and is_logged_since(holder.directory, base.snapshot_zxid)
+        and not any(compare_logs([base, holder]))
+    )

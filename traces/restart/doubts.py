@@ -12,7 +12,7 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.restart.losses import may_precede
+from zabcheck.traces.restart.losses import list_other_znodes, may_precede
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -51,26 +51,36 @@ class TreeComparer:
     def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
+        self._compare = cache(lambda files: compare_replicas(dict(files)))
         self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
         # The snapshot of each disk that fails no digest but those that another tree may have computed.
         self._cleared: set[Source | None] = set()
 
-    def mark_incomplete(self, found: Mapping[int, Disk], what_if: WhatIf) -> dict[int, Disk]:
-        """Return the disks with the damage that only their comparison shows, which later comparisons then respect."""
-        trees = self.compare(found.values())
+    def mark_incomplete(self, disks: Collection[Disk], what_if: WhatIf) -> dict[Disk, Disk]:
+        """Return each disk with the damage that only the comparison shows, which later comparisons then respect."""
+        trees, compared = self.compare(disks), self.number(disks)
         cleared = set(trees.cleared_servers)
         # The difference itself prevents a pass, unless a server stays down.
         if trees.difference_count and not what_if.down:
             accused = {each.server for each in trees.digest_mismatches if each.is_in_snapshot}
             cleared = {each.server for each in trees.replicas} - accused
-        self._cleared = {found[sid].snapshot for sid in cleared}
+        self._cleared |= {disk.snapshot for key, disk in compared.items() if key in cleared}
         lost = LoadFaults(tuple(each.path for each in trees.differences))
 
         def mark(disk: Disk) -> Disk:
             recovery = replace(disk.recovery, damage=disk.recovery.damage | lost)
             return replace(disk, recovery=recovery, repaired=disk.repaired and mark(disk.repaired))
 
-        return {sid: mark(disk) if sid in trees.incomplete_servers else disk for sid, disk in found.items()}
+        wrong = [disk for key, disk in compared.items() if key in trees.incomplete_servers]
+        return {disk: mark(disk) if disk in wrong else disk for disk in disks}
+
+    @classmethod
+    def number(cls, disks: Iterable[Disk]) -> dict[int, Disk]:
+        """Return the distinct disks by their ids in a comparison. A server's backups and copies have negative ones."""
+        numbered: dict[int, Disk] = {}
+        for disk in {cls._list_names([disk]): disk for disk in disks}.values():
+            numbered[-len(numbered) if disk.server in numbered else disk.server] = disk
+        return numbered
 
     @staticmethod
     def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
@@ -80,36 +90,42 @@ class TreeComparer:
 
     def compare(self, disks: Iterable[Disk]) -> ReplicaComparison:
         """Compare disks whose logs agree. Those without a transaction in their snapshot need one replay."""
-        distinct = {self._list_names([disk]): disk for disk in disks}.values()
-        names = self._list_names(distinct)
+        numbered = self.number(disks)
+        names = self._list_names(numbered.values())
         for compared, result in self._results.items():
-            if names == compared or (
-                names < compared and not (result.is_diverged or _list_other_histories(result))
-            ):
+            if names <= compared and not (result.is_diverged or _list_other_histories(result)):
                 return result
-        with_snapshot = [disk for disk in distinct if disk.covered_zxid]
-        from_log = sorted(
-            (disk for disk in distinct if not disk.covered_zxid), key=lambda disk: disk.last_zxid
-        )
-        chosen: dict[int, Disk] = {}
-        for disk in (*with_snapshot, *from_log[-1:]) if with_snapshot else ():
-            # A server may appear several times: with its disk, a backup and copies.
-            chosen[-len(chosen) if disk.server in chosen else disk.server] = disk
-        result = (
-            compare_replicas({sid: disk.files for sid, disk in chosen.items()})
-            if chosen
-            else ReplicaComparison()
+        files = {key: disk.files for key, disk in numbered.items() if disk.covered_zxid}
+        from_log = sorted(numbered.keys() - files.keys(), key=lambda key: (numbered[key].last_zxid, key))
+        files |= {key: numbered[key].files for key in from_log[-1:] if files}
+        self._results[names] = result = self._compare(
+            tuple((key, tuple(each)) for key, each in files.items())
         )
         mismatches = (
-            each for each in result.digest_mismatches if chosen[each.server].snapshot not in self._cleared
+            each for each in result.digest_mismatches if numbered[each.server].snapshot not in self._cleared
         )
-        result = self._results[names] = replace(result, digest_mismatches=tuple(mismatches))
-        return result
+        return replace(result, digest_mismatches=tuple(mismatches))
 
-    def check(self, disks: Sequence[Disk]) -> Iterator[Doubt]:
-        """Yield a doubt unless the comparison finishes without a difference, and the skipped disks fit the newest."""
+    def list_other_znodes(self, kept: Disk, other: Disk) -> Iterable[str]:
+        """Return the znodes that only ``other`` has in this state, at a common zxid if there is one."""
+        trees = self.compare([kept, other])
+        if trees.has_two_histories or not 0 < len(trees.differences) == trees.difference_count:
+            return list_other_znodes(kept, other)
+        return (
+            each.path
+            for each in trees.differences
+            if kept.server in each.missing_on or {*each.fields} - {"cversion", "pzxid"}
+        )
+
+    def check(self, disks: Sequence[Disk], *, is_strict: bool = False) -> Iterator[Doubt]:
+        """Yield a doubt unless the comparison finishes without a difference, and the skipped disks fit the newest.
+
+        A mismatch that may be a former leader's prevents a pass, which ``is_strict``, but not a plan.
+        """
         trees = self.compare(disks)
-        if trees.is_diverged:
+        if trees.difference_count or any(
+            is_strict or not each.may_be_leaders for each in trees.digest_mismatches
+        ):
             servers = {each.server for each in trees.replicas} | {
                 each.server for each in trees.digest_mismatches
             }

@@ -73,8 +73,8 @@ def may_precede(older: Disk, newer: Disk) -> bool:
     return surviving <= own and bool(surviving or not own) and not is_lost
 
 
-def list_other_znodes(kept: Disk, others: Iterable[Disk]) -> Iterator[str]:
-    """Yield the znodes of ``others`` that ``kept`` lacks, or has with other data or another ACL."""
+def list_other_znodes(kept: Disk, other: Disk) -> Iterator[str]:
+    """Yield the znodes of ``other`` that ``kept`` lacks, or has with other data or another ACL."""
 
     def extract_content(node: bytes) -> tuple[object, ...]:
         stat, data, acl = unpack_node(node)
@@ -82,7 +82,6 @@ def list_other_znodes(kept: Disk, others: Iterable[Disk]) -> Iterator[str]:
 
     acl_table = AclTable()
     tree = kept.build_tree(acl_table)
-    for other in others:
-        for path, node in sorted(other.build_tree(acl_table).items()):
-            if (own := tree.get(path)) is None or extract_content(own) != extract_content(node):
-                yield path
+    for path, node in sorted(other.build_tree(acl_table).items()):
+        if (own := tree.get(path)) is None or extract_content(own) != extract_content(node):
+            yield path

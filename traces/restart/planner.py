@@ -9,6 +9,7 @@ The planner only proposes steps. No plan leaves this module unless `last_check` 
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from functools import cache, cached_property
 from itertools import chain, product
@@ -19,7 +20,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
 from zabcheck.traces.restart.last_check import check_plan
-from zabcheck.traces.restart.losses import list_changed_paths, list_other_znodes
+from zabcheck.traces.restart.losses import list_changed_paths
 from zabcheck.traces.restart.search import cache_searches, select_ranges
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
@@ -111,9 +112,12 @@ class _Planner:
         if len(sources) == 1 and self._is_undisputed(sources[0]):
             procedures = self._list_procedures(sources[0], is_choice=False)
             if best := next(procedures, None):
-                others = procedures if best.start_order[1:] and not ensemble.first else ()
-                together = next((each for each in others if not each.start_order[1:]), None)
-                return replace(plan, procedure=best, alternative=together)
+                plan = replace(plan, procedure=best)
+                if best.start_order[1:] and not ensemble.first:
+                    with suppress(UnknownFoldersError):  # a start order needs no paths
+                        together = (each for each in procedures if not each.start_order[1:])
+                        return replace(plan, alternative=next(together, None))
+                return plan
         choices = {}
         for source in () if ensemble.first else sources:
             if choice := next(self._list_procedures(source, is_choice=True), None):
@@ -248,8 +252,24 @@ class _Planner:
                 self._describe_loss(source, result),
                 source.server if targets or is_choice else None,
                 replace(result, uncompared=uncompared),
-                ensemble.copies.folders.get(source),
+                *self._find_origins(source),
             )
+
+    def _find_origins(self, source: Disk) -> tuple[str | None, int | None]:
+        """Return `Procedure.folder` and `Procedure.snapshot_source`."""
+        folders, end = (
+            self._ensemble.copies.folders,
+            source.runs[-1].source if source.runs else source.snapshot,
+        )
+        copy = (
+            folders[each] for each in folders if each is source or (source.is_combined and end in each.files)
+        )
+        bases = (
+            each.server for each in (*self._ensemble.supplied, *folders) if source.snapshot in each.files
+        )
+        return next(copy, None), next(
+            (sid for sid in bases if source.is_combined and sid != source.server), None
+        )
 
     def _choose_first(
         self, source: Disk, problem: RestartProblem, result: RestartResult
@@ -279,10 +299,8 @@ class _Planner:
             if txn not in held
         ]
         rivals = [disk for disk in ensemble.at_stake if ensemble.are_rivals(kept, disk)]
-        relatives = [disk for disk in ensemble.at_stake if disk not in rivals]
-        found = chain(
-            list_changed_paths(dropped, relatives), list_other_znodes(kept, rivals) if rivals else ()
-        )
+        others = (ensemble.trees.list_other_znodes(kept, each) for each in rivals)
+        found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
         paths = list(dict.fromkeys(found))
         lacks_logs = any(each.kind is DoubtKind.UNSEEN_COMMITS for each in result.limitations)
         torn = {

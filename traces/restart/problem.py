@@ -17,7 +17,7 @@ from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
-from zabcheck.traces.restart.copies import Copies, combine
+from zabcheck.traces.restart.copies import Copies, combine, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
@@ -84,9 +84,16 @@ class StoppedEnsemble:
         recording = replace(recording, members=adopt_release(recording.members, histories), notes=notes)
         self.reader = DiskReader(recording, histories, real_build)
         found = self.reader.read_all()
-        self._trees = TreeComparer(found.values(), trees)
-        self.found = self._trees.mark_incomplete(found, what_if)
-        self.replicas = self._trees.compare(found.values())
+        self.trees, self.epochs = TreeComparer(found.values(), trees), Epochs(recording, histories)
+        self.replicas = self.trees.compare(found.values())
+        marked = self.trees.mark_incomplete(found.values(), what_if)
+        self.found = {sid: marked[disk] for sid, disk in found.items()}
+        folders = read_copies(self.reader, self.found)
+        if needed := Copies(folders, [*self.found.values()], self.epochs).needed:
+            marked = self.trees.mark_incomplete([*self.found.values(), *needed], what_if)
+            self.found = {sid: marked[disk] for sid, disk in self.found.items()}
+            folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
+        self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)
@@ -95,22 +102,26 @@ class StoppedEnsemble:
         backups = (self.disks[sid] for sid in what_if.restore)
         self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
         self.repaired = {sid: disk.repaired or disk for sid, disk in self.disks.items()}
-        self.epochs = Epochs(recording, histories)
-        self.copies = Copies(self.reader, self.found, self.supplied, self.epochs)
+        self.copies = Copies(folders, self.supplied, self.epochs)
         self.at_stake = [*self.supplied, *self.copies.needed]
         self.last_epoch = self.epochs.find_last_used([*self.supplied, *self.copies.folders])
 
     @cached_property
     def sources(self) -> list[Disk]:
-        """The sound disks and copies, and sound snapshots with the logs whose end only unsound ones have."""
+        """The sound disks and copies, and sound snapshots with the logs whose end only another tree has."""
         disks = [disk for disk in (*self.repaired.values(), *self.copies.needed) if disk.last_zxid]
-        sound = sorted((disk for disk in disks if disk.is_sound), key=lambda disk: -disk.snapshot_zxid)
+        newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid))
         spare = [copy for copy in self.copies.folders if not self.found[copy.server].recovery.damage]
-        ends = {disk.last_zxid for disk in sound}
-        combined = (
-            combine(self.reader, disk, [*sound, *spare]) for disk in disks if disk.last_zxid not in ends
-        )
-        return [*(disk for disk in disks if disk.is_sound), *filter(None, combined)]
+        sources = [disk for disk in disks if disk.is_sound]
+        for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
+            equals = [each for each in sources if each.last_zxid == disk.last_zxid]
+            bases = (
+                base
+                for base in newest + spare * (not equals)
+                if all(self.are_rivals(base, each) for each in equals)
+            )
+            sources += filter(None, [combine(self.reader, disk, bases)])
+        return sources
 
     def are_rivals(self, one: Disk, other: Disk) -> bool:
         """Return whether two disks, each made of supplied files, have different data."""
@@ -137,9 +148,10 @@ class StoppedEnsemble:
         whole = [
             disk
             for disk in disks
-            if disk.server in holders or not (disk.recovery.damage or disk.recovery.lacks_transactions)
+            if (disk.server in holders and disk.snapshot not in self._incomplete)
+            or not (disk.recovery.damage or disk.recovery.lacks_transactions)
         ]
-        return any(compare_logs(disks)) or any(self._trees.check(whole))
+        return any(compare_logs(disks)) or any(self.trees.check(whole))
 
     def build_problem(self, disks: Mapping[int, Disk], *, has_copies: bool = False) -> RestartProblem:
         """Return the problem of a start on ``disks``. Without ``has_copies``, a later copy is a doubt."""
@@ -153,29 +165,37 @@ class StoppedEnsemble:
             only_myid=tuple(
                 sid for sid, disk in self.found.items() if disk.kind is DiskKind.EMPTY and not disk.files
             ),
+            without_myid=tuple(
+                each.server for each in starting if self.found[each.server].kind is DiskKind.MISSING
+            ),
             moved_logs=tuple(self.copies.completed) if has_copies else (),
             is_config_given=self.recording.is_config_given,
             build=self.reader.real_build.name if self.reader.real_build else None,
         )
         bounds: dict[str, Any] = {"release": members.release}
-        if obstacles := self._find_obstacles(disks, has_data=bool(abstraction.range_by_txn)):
+        if obstacles := self._find_obstacles(
+            disks, has_data=bool(abstraction.range_by_txn), is_strict=not has_copies
+        ):
             result = replace(result, limitations=obstacles)
         else:
-            skipped = self._trees.compare(starting).skipped
-            uncompared = {each.server for each in skipped if each.reason is not SkipReason.EMPTY}
+            trees = self.trees.compare(starting)
+            uncompared = {each.server for each in trees.skipped if each.reason is not SkipReason.EMPTY}
             uncompared &= {disk.server for disk in starting if disk.kind is not DiskKind.COPIED}
             longest = max(disk.measure_longest_record() for disk in starting)
             result = replace(
                 result,
                 limitations=tuple(self._list_limitations(disks, abstraction, has_copies=has_copies)),
                 uncompared=tuple(sorted(uncompared | abstraction.find_unlinked())),
+                has_leader_mismatch=bool(trees.digest_mismatches),
                 longest_record=longest if longest > DEFAULT_LENGTH_LIMIT else 0,
             )
             bounds = abstraction.build_bounds(starting) | {"first": frozenset(self.first)}
         histories = {disk: frozenset(txns) for disk, txns in abstraction.histories.items()}
         return RestartProblem(result, bounds, disks, abstraction.range_by_txn, histories)
 
-    def _find_obstacles(self, disks: Mapping[int, Disk], *, has_data: bool) -> tuple[Doubt, ...]:
+    def _find_obstacles(
+        self, disks: Mapping[int, Disk], *, has_data: bool, is_strict: bool
+    ) -> tuple[Doubt, ...]:
         """Return the doubts that prevent a search."""
         members, starting = self.recording.members, self.list_starting(disks)
         sids = frozenset(disk.server for disk in starting)
@@ -200,7 +220,9 @@ class StoppedEnsemble:
             )
         # The disk of a member that stays down counts too, because that server may return.
         returning = [disks[sid] for sid in self.recording.list_members()]
-        conflict = next(compare_logs(returning), None) or next(self._trees.check(starting), None)
+        conflict = next(compare_logs(returning), None) or next(
+            self.trees.check(starting, is_strict=is_strict), None
+        )
         return (conflict,) if conflict else ()
 
     def _list_limitations(

@@ -103,6 +103,8 @@ class Procedure:
     """The start orders after the changes."""
     folder: str | None = None
     """The copy of `source` that is kept, if that is not its disk."""
+    snapshot_source: int | None = None
+    """The other server whose snapshot is combined with the logs of `source`."""
 
     @property
     def start_order(self) -> tuple[tuple[int, ...], ...]:

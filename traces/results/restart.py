@@ -170,6 +170,10 @@ class RestartResult:
     """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
     moved_logs: tuple[int, ...] = ()
     """The servers without transaction logs, of which a copy is assumed to have the last ones."""
+    without_myid: tuple[int, ...] = ()
+    """The servers that start, although the recording has no directory of them."""
+    has_leader_mismatch: bool = False
+    """Whether the search has accepted a mismatch that `DigestMismatch.may_be_leaders`."""
 
     @property
     def is_harmful(self) -> bool:

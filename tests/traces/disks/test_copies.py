@@ -32,7 +32,10 @@ def list_disk_folders(root):
 def test_no_command_advises_the_start_that_lost_writes(name, doubt, recorded):
     outcome, result = validate(recorded / name), check(recorded / name, release="3.9.5")
     assert (outcome.status, result.verdict, outcome.advice.changes_server) == ("outage", "incomplete", False)
-    assert {each.kind for each in (*outcome.advice.plan.doubts, *result.plan.doubts)} == {doubt}
+    assert {each.kind for each in result.restart.doubts} == {doubt}
+    for plan in (outcome.advice.plan, result.plan):
+        choices = [(bool(each.folder), each.steps[-1].znode_count == 81) for each in plan.choices]
+        assert (plan.procedure, choices) == (None, [(True, True), (False, False)] * (name != "no-myid"))
 
 
 @pytest.mark.parametrize("is_ahead", [False, True])

@@ -66,7 +66,7 @@ def test_the_only_complete_tree_is_on_a_disk_with_other_damage(tmp_path):
     write_file(tmp_path / "s1", "snapshot.100000003", b"")
     plan, wiped = check(tmp_path).plan, check(tmp_path, wipe=1)
     assert (plan.procedure, plan.choices) == (None, ())
-    assert (wiped.verdict, wiped.plan.choices[0].loss.paths) == ("incomplete", ("/lost",))
+    assert (wiped.verdict, wiped.plan.procedure, wiped.plan.choices) == ("incomplete", None, ())
 
 
 def test_the_only_complete_tree_stays_down(tmp_path):

@@ -33,12 +33,12 @@ def test_compared_trees_have_the_size_that_zookeeper_loads(name, status, counts,
 
 @pytest.mark.parametrize(("name", "source"), [("clickhouse-stopped", 1), ("restored", 3)])
 def test_the_plan_copies_a_complete_server(name, source, recorded):
-    procedure = check(recorded / name, release="3.9.5").plan.procedure
+    plan = check(recorded / name, release="3.9.5").plan
+    procedure = plan.alternative or plan.procedure
     assert (procedure.source, procedure.loss.path_count) == (source, 0)
 
 
-@pytest.mark.parametrize(("options", "sources"), [({}, [2, 1]), ({"wipe": 1}, [2])])
-def test_an_incomplete_quorum_with_later_commits_remains_a_choice(options, sources, tmp_path):
+def test_the_later_commits_of_an_incomplete_quorum_join_a_sound_snapshot(tmp_path):
     leader = Leader()
     zxids = create_nodes(leader, "/a", "/a/lost")
     write_ensemble(tmp_path, [Server(files={"currentEpoch": b"1"})] * 3)
@@ -49,7 +49,10 @@ def test_an_incomplete_quorum_with_later_commits_remains_a_choice(options, sourc
         leader.write_snapshot(home, later[0])
         leader.write_log(home, later)
     assert validate(tmp_path).replicas.incomplete_servers == (2, 3)
-    assert [choice.source for choice in check(tmp_path, **options).plan.choices] == sources
+    procedure, wiped = check(tmp_path).plan.procedure, check(tmp_path, wipe=1).plan
+    assert (procedure.source, procedure.snapshot_source, procedure.loss.path_count) == (2, 1, 0)
+    assert procedure.steps[-1].znode_count == 10
+    assert (wiped.procedure, wiped.choices, wiped.doubts[0].kind) == (None, (), "damaged tree")
 
 
 def test_a_server_with_a_discarded_write_is_the_last_choice(recorded):

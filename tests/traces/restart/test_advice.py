@@ -81,30 +81,28 @@ def test_oracle_finds_the_loss_that_real_servers_had(ensembles):
 def test_no_order_loses_a_write_after_the_steps(damage, ensembles, tmp_path, capsys):
     root = damage_copy(ensembles, tmp_path, damage)
     assert_plan_keeps_everything(root, run(root, capsys)[2]["plan"])
-    assert list(root.glob(f"*/version-2/{EMPTY_LOG}")) == []
 
 
 def assert_plan_keeps_everything(root, plan):
-    """Carry out the steps. The winner of each quorum has all that any disk had, unless the plan names it."""
-    homes = {int(home.name[1:]): home for home in root.glob("s?")}
-    known = set().union(*(read_zxids(home / "version-2") for home in homes.values()))
-    named = {
-        z for each in plan["loss"]["ranges"] for z in range(int(each["first"], 16), int(each["last"], 16) + 1)
-    }
-    for step in plan["steps"]:
-        change_files(step, homes)
-    assert set().union(*(read_zxids(home / "version-2") for home in homes.values())) >= known - named
-    for first in combinations(homes, len(homes) // 2 + 1):
-        assert {*list_lost(root, first)} <= named
-    assert not any(each["may_be_committed"] for each in plan["loss"]["ranges"])
+    """Carry out each procedure on a copy. The winner of each permitted quorum has all that any disk had."""
+    known = set().union(*map(read_zxids, root.glob("s?/version-2")))
+    for number, procedure in enumerate(filter(None, (plan, plan["alternative"]))):
+        hosts = shutil.copytree(root, root.with_name(f"hosts{number}"))
+        homes = {int(home.name[1:]): home for home in hosts.glob("s?")}
+        for step in procedure["steps"]:
+            change_files(step, homes)
+        assert set().union(*map(read_zxids, hosts.glob("s?/version-2"))) >= known
+        group = next(step["servers"] for step in procedure["steps"] if step["kind"] == "start")
+        assert {len(list_lost(hosts, first)) for first in combinations(group, len(homes) // 2 + 1)} == {0}
+        assert (procedure["loss"]["text"], list(hosts.glob(f"*/version-2/{EMPTY_LOG}"))) == (None, [])
 
 
 def run(folder, capsys):
     return run_validate(folder, capsys, "--release", "3.8.0")
 
 
-# By ensemble: the exit code, the changes of the plan, and a phrase of the warning.
-COPY = ["set aside", "copy"]
+# By ensemble: the exit code, the changes before a start in any order, and a phrase of the warning.
+COPY = ["copy", "set aside"]
 ANSWERS = {
     "outage-full-disk": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-one-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
@@ -124,12 +122,18 @@ ANSWERS = {
     "name",
     [pytest.param(name, marks=() if name == "outage-one-wiped" else pytest.mark.slow) for name in ANSWERS],
 )
-def test_plans_a_start_in_any_order_after_a_backup(name, ensembles, tmp_path, capsys):
+def test_plans_a_start_order_and_a_copy_for_any_order(name, ensembles, tmp_path, capsys):
     exit_code, changes, warning = ANSWERS[name]
     status, text, document = run(root := shutil.copytree(ensembles / name, tmp_path / "copy"), capsys)
     action, plan = document["action"], document["plan"]
-    assert (status, action["kind"], action["start_order"]) == (exit_code, "follow_plan", [])
-    assert [step["kind"] for step in plan["steps"]] == ["back up", *changes, "start", "verify"]
+    first, *later = (step["servers"] for step in plan["steps"] if step["kind"] == "start")
+    expected = (
+        ("follow_plan", []) if "move files" in changes else ("start_peer", [first, [sid for (sid,) in later]])
+    )
+    assert (status, action["kind"], action["start_order"]) == (exit_code, *expected)
+    assert (len(later) == len(first) - 1, "in any order" in text) == (bool(warning), not warning)
+    together = plan["alternative"] or plan
+    assert [step["kind"] for step in together["steps"]] == ["back up", *changes, "start", "verify"]
     assert_plan_keeps_everything(root, plan)
     if warning:
         assert warning in document["restart_warning"]
@@ -180,11 +184,11 @@ def test_the_only_copy_is_repaired_before_it_is_copied(ensembles, tmp_path, caps
     root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")
     (root / "s3/version-2/acceptedEpoch").write_text("unreadable")
     (root / "s3/version-2/currentEpoch").write_text("unreadable")
-    steps = run(root, capsys)[2]["plan"]["steps"][1:-2]
+    steps = run(root, capsys)[2]["plan"]["alternative"]["steps"][1:-2]
     assert [(step["kind"], step["servers"]) for step in steps] == [
         ("move files", [3]),
-        ("set aside", [1, 2]),
         ("copy", [1, 2]),
+        ("set aside", [1, 2]),
     ]
 
 
@@ -217,4 +221,4 @@ def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tm
         log.write_text("\n2026-".join([head, *(each for each in entries if each[:14] <= end)]) + "\n")
     outcome = validate(root)
     assert outcome.is_serving
-    assert outcome.advice.plan.procedure.source == 3
+    assert outcome.advice.plan.procedure.start_order == ((1, 3), (2,))

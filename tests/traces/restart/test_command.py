@@ -42,7 +42,8 @@ def test_the_report_fits_a_terminal(name, options, status, ensembles, capsys):
     actual, text = run(capsys, ensembles / name, *options)
     assert actual == status
     assert len(text.splitlines()) <= 24
-    assert max(map(len, text.splitlines())) <= 80
+    # The command that replaces a disk is one line, so that it can be pasted.
+    assert max(len(row) for row in text.splitlines() if "sh -ec" not in row) <= 80
 
 
 @pytest.mark.slow

@@ -60,7 +60,7 @@ def test_the_layout_does_not_change_the_plan(seed, source, tmp_path):
         assert (plan["steps"], plan["choices"], plan["doubts"][0]["kind"]) == ([], [], "unreadable input")
         assert moved.name in plan["doubts"][0]["detail"]
     else:
-        assert (plan, plan["steps"][2]["source"]) == (expected, 3)
+        assert (plan, plan["alternative"]["steps"][1]["source"]) == (expected, 3)
 
 
 def test_the_logs_of_a_backup_are_not_a_data_log_dir(tmp_path):

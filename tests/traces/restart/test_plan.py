@@ -14,7 +14,7 @@ from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck import validate
 from zabcheck.cli.main import main
 
-COPY = ("set aside", "copy")
+COPY = ("copy", "set aside")
 SCRIPT = Path(__file__).parents[3] / "docs/collect-recording.sh"
 
 
@@ -49,7 +49,10 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
         main([*command, "--json", str(report)])
         plans.append(json.loads(report.read_text())["plan"])
         rows = [row for row in capsys.readouterr().out.splitlines() if "r.json" not in row]
-        assert sum(-(-len(row) // 80) or 1 for row in rows) <= 24
+        # A fallback has both the doubt and the steps. Each must fit.
+        steps = next((n for n, row in enumerate(rows) if row.startswith("  Fallback:")), 0)
+        for part in (rows[:steps], rows[steps:]):
+            assert sum(-(-len(row) // 80) or 1 for row in part) <= 24
     assert plans[0] == plans[1]
     steps = plans[0]["steps"] or plans[0]["choices"][0]["steps"]
     assert (
@@ -103,7 +106,7 @@ def tear(history, *, is_fatal=True, following=()):
 def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
     servers = [Server(ALL[:-1], 1), tear(ALL, is_fatal=is_fatal), Server(ALL, 1)]
     procedure = check(write_ensemble(tmp_path, servers)).plan.procedure
-    assert (procedure.source, procedure.loss.ranges, procedure.loss.torn) == (3, (), ())
+    assert (procedure.start_order[0], procedure.loss.ranges, procedure.loss.torn) == ((1, 3), (), ())
 
 
 def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
@@ -111,7 +114,7 @@ def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
     plan = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged])).plan
     assert (list_doubts(plan), plan.choices) == ([("unseen commits", 2, 3)], ())
     plan = check(write_ensemble(tmp_path / "one", [Server(ALL, 1), Server(ALL, 1), damaged])).plan
-    assert list_changes(plan.procedure) == [("set aside", 3), ("copy", 3)]
+    assert list_changes(plan.procedure) == [("copy", 3), ("set aside", 3)]
 
 
 NO_LOG = Server(ALL, 1, SOME[-1], [])
@@ -152,14 +155,19 @@ def test_a_standalone_server_that_started_without_its_logs_is_not_healthy(first_
 
 
 @pytest.mark.parametrize("place", ["data", "backup/data/version-2", "data/version-2.20260301"])
-def test_files_outside_the_version_2_of_the_data_directory_withhold_the_plan(place, tmp_path):
+def test_files_outside_the_version_2_of_the_data_directory_are_never_started_on(place, tmp_path):
     home = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1"
     (home / "data").mkdir()
     (home / "myid").rename(home / "data/myid")
     (home / place).mkdir(parents=True, exist_ok=True)
     for file in [*(home / "version-2").iterdir()]:
         file.rename(home / place / file.name)
-    assert list_doubts(check(tmp_path).plan) == [("unread folder", 1)]
+    result = check(tmp_path)
+    assert [(each.kind, *each.servers) for each in result.restart.doubts] == [("unread folder", 1)]
+    if place == "data":
+        assert list_doubts(result.plan) == [("unread folder", 1)]
+    else:
+        assert list_changes(result.plan.procedure) == [("copy", 1), ("set aside", 1)]
 
 
 def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_path):
@@ -168,7 +176,7 @@ def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_pat
         config.unlink()
     lines = (f"server.{n}=localhost:288{n}:388{n}\n" for n in (1, 2, 3))
     (tmp_path / "zoo.cfg").write_text(f"dataDir=/srv/zk3\n{''.join(lines)}")
-    assert list_doubts(check(tmp_path).plan) == [("unknown folders", 1)]
+    assert list_doubts(check(tmp_path, down=3).plan) == [("unknown folders", 1)]
 
 
 def test_a_what_if_does_not_remove_a_doubt(tmp_path):
@@ -213,7 +221,7 @@ def test_a_setting_is_a_doubt_until_the_disk_is_replaced(setting, server, tmp_pa
     assert [(each.kind, each.detail) for each in result.restart.limitations] == [
         ("unmodeled setting", setting)
     ]
-    assert list_changes(result.plan.procedure) == [("set aside", 3), ("copy", 3)]
+    assert list_changes(result.plan.procedure) == [("copy", 3), ("set aside", 3)]
 
 
 def test_an_old_release_ignores_a_log_with_a_suffix(tmp_path):
@@ -260,11 +268,13 @@ def test_a_retired_server_stays_stopped_but_its_data_counts(tmp_path):
 def test_paths_are_quoted_redacted_and_never_guessed(tmp_path, capsys):
     config = format_config((1, 2, 3)).replace("/data", "-secret $(dir)")
     folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)], config)
-    main(["validate", str(folder)])
-    assert "mv './-secret $(dir)/version-2' './-secret $(dir)/version-2.old1'" in capsys.readouterr().out
+    main(["validate", str(folder), "--verbose"])
+    assert "done' sh './-secret $(dir)'\n" in capsys.readouterr().out
     main(["validate", str(folder), "--redact", "--json", "-"])
     assert "secret" not in (text := capsys.readouterr().out)
     assert json.loads(text)["plan"]["steps"]
     (folder / "s1/zoo.cfg").unlink()
     (folder / "s2/zoo.cfg").unlink()
-    assert list_doubts(check(folder).plan) == [("unknown folders", 1)]
+    assert list_doubts(check(folder, down=3).plan) == [("unknown folders", 1)]
+    plan = check(folder).plan
+    assert (plan.procedure.start_order, plan.alternative) == (((1, 3), (2,)), None)

@@ -119,7 +119,11 @@ def test_harm(name, tmp_path):
     result = check(write_ensemble(tmp_path, servers))
     assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
     assert not result.restart.orders[0].is_harmful
-    assert result.plan.procedure.changes_files == bool(harmful)
+    if "never established" in name:
+        assert [choice.source for choice in result.plan.choices] == [3, 1]
+    else:
+        first = result.plan.procedure.start_order[0]
+        assert (first, result.plan.changes_files) == ((1, 2, 3) if "discarded" in name else (1, 3), False)
     if not harmful:
         assert "no disk was restored" in result.assumptions
 
@@ -279,8 +283,8 @@ def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
     assert list_steps("lagging", wipe=1) == [("set aside", (1,)), ("start", (1, 2, 3))]
     assert list_steps("lagging", down=1) == [("start", (2, 3))]
     assert list_steps("lagging", restore={1: ensembles / "backup-epoch-1"})[:2] == [
-        ("set aside", (1,)),
         ("restore", (1,)),
+        ("set aside", (1,)),
     ]
     assert list_steps("one-wiped", first="1,3") == [("start", (1, 3)), ("start", (2,))]
     plan = check(ensembles / "one-wiped", wipe=3).plan

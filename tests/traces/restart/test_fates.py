@@ -1,0 +1,102 @@
+"""What a plan keeps, what does not return, and where the operator chooses."""
+
+import shutil
+
+import pytest
+
+from tests.traces.replica_files import Leader
+from tests.traces.restart.ensembles import Server, write_ensemble, zxids
+from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.rules.test_replicas import create_nodes
+
+LATER = SOME + zxids(2, 2)
+TAIL = [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1)]
+
+
+def add_copy(folder, sid, server, name="version-2.bak"):
+    other = write_ensemble(folder.with_name("other"), [server])
+    shutil.move(other / "s1/version-2", folder / f"s{sid}" / name)
+    return folder
+
+
+def summarize_choices(plan):
+    """Return the numbers of transactions that each choice loses and revives."""
+    assert (plan.procedure, plan.doubts) == (None, ())
+    return [
+        tuple(sum(r.count for r in part) for part in (each.loss.ranges, each.loss.revived))
+        for each in plan.choices
+    ]
+
+
+def list_epochs(procedure):
+    return {each.accepted_epoch for step in procedure.steps for each in step.operations} - {None}
+
+
+def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
+    result = check(write_ensemble(tmp_path, TAIL))
+    ordered, together = result.plan.procedure, result.plan.alternative
+    assert (result.verdict, ordered.start_order, ordered.changes_files) == ("holds", ((1, 3), (2,)), False)
+    assert (together.start_order, together.source, together.loss.ranges) == (((1, 2, 3),), 3, ())
+
+
+def test_what_if_options_keep_their_verdict_but_no_step_drops_the_tail_unasked(tmp_path):
+    folder = write_ensemble(tmp_path, TAIL)
+    first, down, wiped = check(folder, first="1,2"), check(folder, down=3), check(folder, wipe=3)
+    assert first.verdict == down.verdict == wiped.verdict == "holds"
+    assert (first.plan.procedure, first.plan.doubts[0].kind) == (None, "harmful order")
+    assert (down.plan.procedure.source, summarize_choices(wiped.plan)) == (3, [(5, 0)])
+
+
+@pytest.mark.parametrize(
+    ("servers", "choices"),
+    [
+        ([Server(SOME, 2), Server(SOME, 1, accepted=2), Server(ALL, 1)], [(0, 5), (5, 0)]),
+        ([Server(LATER, 2), Server(), Server(ALL, 1)], [(5, 0), (2, 5)]),
+    ],
+    ids=["not established", "lost disk"],
+)
+def test_the_operator_chooses_if_a_point_is_open(servers, choices, tmp_path):
+    plan = check(write_ensemble(tmp_path, servers)).plan
+    assert summarize_choices(plan) == choices
+    assert [list_epochs(each) for each in plan.choices if each.loss.revived] == [{2}]
+
+
+def test_a_probe_shows_a_later_epoch_that_no_disk_has(tmp_path):
+    folder = write_ensemble(tmp_path, TAIL)
+    probe = "# srvr at 2026-01-01 12:00:00 +0000\nZookeeper version: 3.8.0\nZxid: 0x400000002\nMode: leader\n"
+    (folder / "s1/srvr-before.txt").write_text(probe)
+    (folder / "s1/srvr.txt").write_text("# srvr at 2026-01-02 12:00:00 +0000\n# failed: Connection refused\n")
+    plan = check(folder).plan
+    assert (summarize_choices(plan), [*map(list_epochs, plan.choices)]) == ([(0, 5), (5, 0)], [{4}, {4}])
+
+
+def test_a_copy_that_is_ahead_is_the_first_choice_and_its_epoch_is_not_reused(tmp_path):
+    plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3), 2, Server(LATER, 2))).plan
+    assert summarize_choices(plan) == [(0, 0), (2, 0)]
+    assert (plan.choices[0].folder, list_epochs(plan.choices[1])) == (f"{tmp_path}/r/s2/version-2.bak", {2})
+
+
+def test_a_copy_whose_end_an_established_epoch_omits_is_only_named(tmp_path):
+    plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(LATER, 2)] * 3), 2, Server(ALL, 1))).plan
+    assert (plan.ignored_copies, plan.procedure.changes_files) == ((f"{tmp_path}/r/s2/version-2.bak",), False)
+
+
+def test_an_unfinished_sibling_is_no_source(tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
+    result = check(add_copy(folder, 2, Server(ALL, 1), "version-2.new-z01234"))
+    assert (result.plan.procedure.changes_files, "*.new-z*" in result.restart.notes[0]) == (False, True)
+
+
+@pytest.mark.parametrize(("release", "counts"), [("3.8.0", (11, 8)), ("3.4.14", (10, 7))])
+def test_the_lowest_node_count_omits_what_can_expire(release, counts, tmp_path):
+    leader = Leader(has_digests=False)
+    create_nodes(leader, "/a")
+    for path in ("/emptied", "/lasting"):
+        leader.commit(leader.create(path, kind="container"))
+        leader.commit(leader.create(f"{path}/e", session=7))
+    written = [*create_nodes(leader, "/lasting/p"), leader.commit(leader.set_data("/a", b"x"))]
+    for home in write_ensemble(tmp_path, [Server()] * 3).iterdir():
+        leader.write_snapshot(home, written[0])
+        leader.write_log(home, written)
+    step = check(tmp_path, release=release).plan.procedure.steps[-1]
+    assert (step.znode_count, step.min_znode_count) == counts

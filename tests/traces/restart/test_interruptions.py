@@ -1,0 +1,105 @@
+"""The commands of a plan, when they are cut short, repeated, or replaced by a program's own file operations."""
+
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from tests.compatibility.plan_client import change_files
+from tests.traces.restart.ensembles import Server, format_config, write_ensemble, zxids
+from tests.traces.restart.test_layouts import arrange
+from tests.traces.restart.test_search import ALL, SOME, check
+from zabcheck.reports.commands.plan import serialize_plan
+
+DATA, LOGS = "da'ta $(x)", "t xn"
+CONFIG = format_config((1, 2, 3), extra=f"dataLogDir={LOGS}\n").replace("/data", DATA)
+
+
+@pytest.fixture
+def homes(tmp_path):
+    merged = write_ensemble(
+        tmp_path / "merged", [Server(SOME, 1), Server(), Server(ALL + zxids(2, 3), 2)], CONFIG
+    )
+    arrange(merged, tmp_path / "r", ("s{}", f"s{{}}/{DATA}", f"s{{}}/{LOGS}"))
+    return {sid: tmp_path / f"r/s{sid}" for sid in (1, 2, 3)}
+
+
+def request_steps(root, **options):
+    plan = serialize_plan(check(root, transactions=0, **options).plan)
+    assert plan["loss"]["text"] is None
+    return (plan["alternative"] or plan)["steps"]
+
+
+def read_disk(home, folder="version-2"):
+    return {(file.parents[1].name, file.name): file.read_bytes() for file in home.glob(f"*/{folder}/*")}
+
+
+def finish(steps, homes):
+    complete = read_disk(homes[3])
+    for step in steps:
+        change_files(step, homes)
+        change_files(step, homes)
+    assert [*map(read_disk, homes.values())] == [complete] * 3
+
+
+@pytest.mark.parametrize("fault", ["missing", "short", "misplaced", "no folder"])
+def test_a_wrong_copy_changes_no_disk(fault, homes):
+    steps, before = request_steps(homes[1].parent), read_disk(homes[1])
+    change_files(steps[1], homes)
+    log = max(homes[1].glob("*/*.new-*/log.*"))
+    if fault == "short":
+        os.truncate(log, 70)
+    elif fault == "no folder":
+        shutil.rmtree(log.parent)
+    else:
+        log.rename(
+            homes[1] / DATA / log.parent.name / log.name
+            if fault == "misplaced"
+            else homes[1].parents[1] / "x"
+        )
+    with pytest.raises(subprocess.CalledProcessError):
+        change_files(steps[2], homes)
+    assert read_disk(homes[1]) == before
+    assert request_steps(homes[1].parent) == steps
+
+
+@pytest.mark.parametrize("view", ["same plan", "whole", "collected"])
+@pytest.mark.parametrize("renames", [1, 2, 3])
+def test_a_stop_between_two_renames(renames, view, homes, tmp_path):
+    steps, before = request_steps(root := homes[1].parent), read_disk(homes[1])
+    change_files(steps[1], homes)
+    for each in steps[2]["operations"][:renames]:
+        (homes[1] / each["path"]).rename(homes[1] / each["target"])
+    if view == "collected":
+        root = shutil.copytree(root, tmp_path / "view", ignore=shutil.ignore_patterns("version-2.*"))
+    finish(steps[2:] if view == "same plan" else request_steps(root), homes)
+    assert all(
+        any(file.read_bytes() == data for file in homes[1].glob(f"*/*.old*/{name}"))
+        for (_, name), data in before.items()
+    )
+
+
+def test_a_name_that_the_recording_does_not_show_to_be_in_use(homes):
+    steps = request_steps(homes[1].parent)
+    (taken := homes[1] / steps[2]["operations"][0]["target"]).mkdir()
+    before = read_disk(homes[1])
+    finish(steps, homes)
+    assert ([*taken.iterdir()], read_disk(homes[1], f"{taken.name}+")) == ([], before)
+
+
+def test_a_program_that_renames_by_itself(homes):
+    steps = request_steps(homes[1].parent)
+    change_files(steps[1], homes)
+    for each in steps[2]["operations"]:
+        if each["files"]:
+            (homes[each["server"]] / each["path"]).rename(homes[each["server"]] / each["target"])
+    finish([], homes)
+
+
+@pytest.mark.parametrize("form", ["gztar", "zip"])
+def test_a_restore_unpacks_its_archive(form, homes, tmp_path):
+    if form == "zip" and not shutil.which("unzip"):
+        pytest.skip("unzip is not installed")
+    archive = shutil.make_archive(str(tmp_path / "back up"), form, homes[3])
+    finish(request_steps(homes[1].parent, restore={1: archive, 2: archive}), homes)

@@ -1,0 +1,154 @@
+"""The last check stops mutants of the planner that would lose data."""
+
+import inspect
+import textwrap
+
+import pytest
+
+from tests.traces.disks.test_only_copies import without, write_trees
+from tests.traces.replica_files import Leader
+from tests.traces.restart.ensembles import Server, encode_log, write_ensemble, zxids
+from tests.traces.restart.test_fates import LATER, TAIL, add_copy
+from tests.traces.restart.test_plan import tear
+from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.rules.test_replicas import create_nodes
+from zabcheck.traces.restart.planner import _Planner
+from zabcheck.traces.restart.steps import StepWriter
+
+
+def write(folder, name):
+    if name == "wrong replica":
+        zxids_ = create_nodes(leader := Leader(), "/a", "/lost")
+        write_trees(folder, leader, zxids_[-1], without(leader.tree, "/lost"), leader.tree, zxids_)
+        return folder
+    if name == "copy":
+        return add_copy(write_ensemble(folder, [Server(SOME, 1)] * 3), 2, Server(LATER, 2))
+    other = Server(ALL, 1, files={"log.100000001": encode_log(ALL, cxid=9)})
+    servers = {
+        "tail": TAIL,
+        "two logs": [Server(SOME, 1), Server(), Server(ALL + zxids(2, 3), 2)],
+        "discarded": [Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)],
+        "torn": [Server(SOME, 1), Server(SOME, 1), tear(ALL)],
+        "two histories": [Server(ALL, 1), Server(ALL, 1), other],
+    }
+    return write_ensemble(folder, servers[name])
+
+
+# The ensemble, the function, its text before and after, and a part of the reason for the rejection.
+MUTANTS = {
+    "any order": (
+        "tail",
+        _Planner._choose_first,
+        "len(safe) == len(result.orders)",
+        "safe",
+        "lose a transaction",
+    ),
+    "only commits count": (
+        "tail",
+        _Planner._choose_first,
+        "order.dropped",
+        "order.lost",
+        "lose a transaction",
+    ),
+    "a lagging source": (
+        "tail",
+        _Planner._list_sources,
+        "self._ensemble.sources",
+        "self._ensemble.sources[:1]",
+        "other steps keep",
+    ),
+    "the longest log wins": (
+        "discarded",
+        _Planner._list_sources,
+        "self._select_held(disk, Fate.DISCARDED)",
+        "False",
+        "bring back",
+    ),
+    "a copy is ignored": (
+        "copy",
+        _Planner._list_sources,
+        "self._ensemble.sources",
+        "self._disks.values()",
+        "other steps keep",
+    ),
+    "the copy comes last": ("copy", _Planner._rank_choice, "-len(", "len(", "other steps keep"),
+    "an epoch is reused": (
+        "copy",
+        _Planner._reuses_epoch,
+        "return all",
+        "return False and all",
+        "used again",
+    ),
+    "a loss is not named": ("copy", _Planner._describe_loss, "tuple(dropped)", "()", "without naming"),
+    "a history is not named": (
+        "two histories",
+        _Planner._describe_loss,
+        "bool(rivals)",
+        "False",
+        "tree of a disk",
+    ),
+    "the steps omit the order": (
+        "tail",
+        StepWriter.list_steps,
+        "if first else",
+        "if False else",
+        "lose a transaction",
+    ),
+    "a copy lacks a log": (
+        "two logs",
+        StepWriter._copy,
+        "tuple(group)",
+        "tuple(n for n in group if 'log.2' not in n)",
+        "does not exist",
+    ),
+    "a copy goes the wrong way": (
+        "tail",
+        StepWriter._locate,
+        "self._hosts.get(file.name)",
+        "1",
+        "lose a transaction",
+    ),
+    "a wrong replica is copied": (
+        "wrong replica",
+        StepWriter._locate,
+        "self._hosts.get(file.name)",
+        "1",
+        "damaged disk",
+    ),
+    "a wrong replica stays": (
+        "wrong replica",
+        StepWriter.list_steps,
+        "if sid in targets or",
+        "if",
+        "different data",
+    ),
+    "a log is cut too early": (
+        "torn",
+        StepWriter._truncate,
+        "size=size",
+        "size=size - 60",
+        "lose a transaction",
+    ),
+    "a copy overwrites a disk": (
+        "tail",
+        StepWriter._copy,
+        "parent / sibling",
+        "parent / DATA_FOLDER",
+        "a server reads",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MUTANTS)
+def test_a_mutant_gets_no_plan(name, tmp_path, monkeypatch):
+    ensemble, function, before, after, reason = MUTANTS[name]
+    folder = write(tmp_path / "r", ensemble)
+    assert check(folder, transactions=0).plan.doubts == ()
+    text, names = textwrap.dedent(inspect.getsource(function)), dict(function.__globals__)
+    assert text.count(before) == 1
+    exec(f"from __future__ import annotations\n{text.replace(before, after)}", names)  # noqa: S102 - our own source
+    monkeypatch.setattr(function, "__code__", names[function.__name__].__code__)
+    plan = check(folder, transactions=0).plan
+    assert (plan.procedure, plan.alternative, plan.choices) == (None, None, ())
+    assert plan.doubts[0].kind == "rejected plan"
+    assert reason in plan.doubts[0].detail
