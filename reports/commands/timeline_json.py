@@ -55,7 +55,7 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
     incident = outcome.incident
     return {
         "action": outcome.advice and _build_action_document(outcome.advice),
-        "plan": serialize_plan(outcome.advice.plan if outcome.advice else None),
+        "plan": serialize_plan(outcome.plan),
         "restart_warning": outcome.restart and describe_restart_harm(outcome.restart),
         "disruptions": [
             serialize(disruption, DISRUPTION_KEYS)

@@ -90,7 +90,7 @@ def test_order_of_rules_changes_no_decision_on_a_recording(name, random):
     "step",
     [
         *(
-            "_has_empty_voter",
+            "add_unchecked_guarantees",
             "add_finding_events",
             "add_disruptions",
             "shrink_findings",

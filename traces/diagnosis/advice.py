@@ -1,9 +1,10 @@
 """Chooses the operator's action. The other explanations supply facts, and `reports` only words the result.
 
-For a stopped ensemble whose disks were supplied, the action is the recovery plan. Otherwise, if data is at risk, it is
-a backup: after a loss, a split brain or a divergence, even a restart can truncate the only copy. Otherwise it is the
-smallest safe repair, or the remedy for the most important cause. A pending reconfiguration excludes some steps, and no
-step starts a server outside the configuration in force.
+If data is at risk, the action is a backup: after a loss, a split brain or a divergence, even a restart can truncate the
+only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause. A pending
+reconfiguration excludes some steps. No step contradicts a probe, or starts a server outside the configuration in force.
+
+With supplied disks and no serving quorum, only a checked plan lets a server start.
 """
 
 from __future__ import annotations
@@ -11,11 +12,18 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.diagnosis.recovery_plan import list_planned_repairs, summarize_start_order
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.restart import DoubtKind
-from zabcheck.traces.results.status import POSSIBLE_LOSSES, RECOVERY_PROBLEM_KINDS, ProblemKind, Status
+from zabcheck.traces.results.status import (
+    POSSIBLE_LOSSES,
+    RECOVERY_PROBLEM_KINDS,
+    Problem,
+    ProblemKind,
+    Status,
+)
 
 if TYPE_CHECKING:
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
@@ -41,8 +49,21 @@ PLANNED = (
 )
 # These correct the id or the list with which a server is outside the configuration.
 CORRECTIONS = (AdviceKind.ADD_TO_PEER_LIST, AdviceKind.FIX_CONFIGURATION)
-# With one of these, even disks that look intact may not be what the servers read.
-FILE_DOUBTS = (DoubtKind.UNREADABLE, DoubtKind.UNREAD_FOLDER, DoubtKind.MISPLACED_FILES, DoubtKind.LATER_COPY)
+# These tell the operator not to start a server.
+HOLDS = (
+    AdviceKind.BACK_UP_BEFORE_START,
+    AdviceKind.CHOOSE_DATA,
+    AdviceKind.KEEP_STOPPED,
+    AdviceKind.AVOID_RESTARTS,
+)
+# With one of these, even disks that look intact may be unsafe to start.
+FILE_DOUBTS = (
+    DoubtKind.UNREADABLE,
+    DoubtKind.UNREAD_FOLDER,
+    DoubtKind.MISPLACED_FILES,
+    DoubtKind.LATER_COPY,
+    DoubtKind.UNFINISHED,
+)
 
 
 @dataclass
@@ -54,18 +75,67 @@ class RecoveryFacts:
     removed: frozenset[int] = frozenset()  # from the configuration
     repair: Advice | None = None
     reset: Reset | None = None
-    needs_plan: bool = False
-    plan: RecoveryPlan | None = None
-    pending: PendingReconfig | None = None  # it excludes `plan`
+    plan: RecoveryPlan | None = None  # possibly withheld
+    pending: PendingReconfig | None = None
 
     def allows(self, advice: Advice | None) -> bool:
         return advice is not None and (self.pending is None or self.pending.allows(advice))
 
 
 def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
-    """Return the first step that applies. ``remedy`` is the step for the cause of a disruption, if there is one."""
+    """Return the action. ``remedy`` is the step for the cause of a disruption, if there is one."""
+    remedy = remedy and _respect_probes(remedy, outcome)
     if facts.pending and remedy:
         remedy = facts.pending.revise(remedy)
+    advice, plan = _choose_step(outcome, facts, remedy), facts.plan
+    if plan and _is_plan_the_action(plan, advice, outcome, facts):
+        return _follow_plan(plan, remedy)
+    if advice is None or not advice.changes_server:
+        return advice
+    if plan and plan.procedure:
+        needs_backup = bool(plan.procedure.loss.ranges) or _is_at_risk(outcome)
+        return replace(advice, needs_backup=needs_backup, start_order=summarize_start_order(plan.procedure))
+    if facts.has_lost_disk and not facts.is_serving:
+        # No order is known that keeps a server without its data from deciding the election.
+        return Advice(AdviceKind.BACK_UP_BEFORE_START)
+    is_pending = facts.pending is not None and not facts.is_serving
+    return replace(advice, needs_backup=is_pending or _is_at_risk(outcome))
+
+
+def would_start_server(outcome: Outcome, facts: RecoveryFacts) -> bool:
+    """Return whether, without a plan, the action or that of an ongoing disruption would start a server."""
+    remedies = (
+        recommend_next_step(outcome.incident) if outcome.incident else None,
+        *(item.advice for item in outcome.disruptions if item.is_ongoing),
+    )
+    steps = (
+        *remedies,
+        facts.repair,
+        _reset_server(facts),
+        facts.pending.next_step if facts.pending else None,
+    )
+    return any(step and step.changes_server for step in steps)
+
+
+def _is_plan_the_action(
+    plan: RecoveryPlan, step: Advice | None, outcome: Outcome, facts: RecoveryFacts
+) -> bool:
+    """Return whether the plan replaces a step. A restart remains only if the plan permits it at any time."""
+    order = summarize_start_order(plan.procedure) if plan.procedure else ()
+    if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
+        return True
+    if step and step.changes_server:
+        return not order or step.server not in (None, *order[0])
+    is_outage = bool(outcome.incident and outcome.incident.is_outage)
+    if outcome.status is Status.DIVERGED or _preserve_data(outcome):
+        # Only a procedure includes the backup. `Outcome.plan` has the reasons for a withheld one.
+        return bool(order) and (is_outage or outcome.status is Status.DIVERGED)
+    has_file_doubt = any(facts.has_lost_disk or doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
+    return plan.is_urgent or (step is None and (is_outage or has_file_doubt))
+
+
+def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
+    """Return the first step that applies, regardless of the plan."""
     is_damage = remedy is None or remedy.kind is AdviceKind.BACK_UP_BEFORE_REPAIR
     # A server with a damaged file cannot simply be started.
     needs_repair = remedy and remedy.kind is AdviceKind.START_PEER
@@ -74,9 +144,8 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         remedy = None
     is_diverged = outcome.status is Status.DIVERGED
     incomplete = outcome.replicas.incomplete_servers if outcome.replicas else ()
-    preservation = _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
     steps = (
-        preservation,
+        _preserve_data(outcome),
         facts.repair if is_damage or needs_repair else None,
         _reset_server(facts) if is_damage or is_diverged else None,
         Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS, peers=incomplete) if is_diverged else None,
@@ -85,12 +154,25 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         _find_lost_logs(outcome),
     )
     advice = next(filter(facts.allows, steps), None)
-    advice = advice and _exclude_outsiders(advice, outcome, facts)
-    if (plan := facts.plan) and (plan.changes_files or not (preservation or is_diverged)):
-        has_file_doubt = any(doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
-        if plan.is_urgent or (advice.kind in PLANNED if advice else has_file_doubt):
-            return _follow_plan(plan, remedy)
-    return _add_backup(advice, outcome, facts)
+    return advice and _respect_probes(_exclude_outsiders(advice, outcome, facts), outcome)
+
+
+def _respect_probes(advice: Advice, outcome: Outcome) -> Advice:
+    """Return advice that takes no server for stopped or running against a probe that the logs have not superseded."""
+    if (incident := outcome.incident) is None:
+        return advice
+    if advice.kind is AdviceKind.CHECK_LISTENER and {*advice.peers} & {*incident.down}:
+        return replace(advice, kind=AdviceKind.CHECK_PEERS)
+    stopped = tuple(sid for sid in advice.peers if sid in incident.down or sid not in incident.probed)
+    if advice.kind not in (AdviceKind.START_PEER, *HOLDS) or stopped == advice.peers:
+        return advice
+    if stopped:
+        return replace(advice, peers=stopped, addresses=())
+    if advice.kind is AdviceKind.BACK_UP_BEFORE_START:
+        return Advice(AdviceKind.PRESERVE_ALL_VOLUMES)
+    if advice.kind is AdviceKind.KEEP_STOPPED or incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS:
+        return Advice(AdviceKind.COMPARE_SERVER_LISTS, advice.server or advice.peers[0])
+    return replace(advice, kind=AdviceKind.CHECK_LISTENER)
 
 
 def add_advice(
@@ -115,16 +197,21 @@ def add_advice(
             if advice and advice.server not in (None, *item.servers)
             else known
         )
-        return replace(item, advice=choose_action(outcome, own, item.advice) or item.advice)
+        action = choose_action(outcome, own, item.advice)
+        return replace(item, advice=action or Advice(AdviceKind.BACK_UP_BEFORE_REPAIR))
 
     if incident:
         incident = replace(incident, advice=advice, disruptions=tuple(map(advise, incident.disruptions)))
-    is_repair = advice is not None and advice.kind is AdviceKind.MOVE_FILES_ASIDE
-    recoveries = (
-        replace(each, advice=advice) if advice and is_repair and each.server == (advice.server or 0) else each
-        for each in outcome.recoveries
-    )
-    return replace(outcome, advice=advice, incident=incident, recoveries=tuple(recoveries))
+    plan = advice.plan if advice else None
+    repairs = list_planned_repairs(plan.procedure, outcome.recoveries) if plan and plan.procedure else {}
+    if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE:
+        repairs = {advice.server or 0: advice}
+    recoveries = tuple(replace(each, advice=repairs.get(each.server)) for each in outcome.recoveries)
+    if advice and advice.kind in HOLDS and outcome.status is Status.HEALTHY and not known.is_serving:
+        outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
+    if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
+        plan = known.plan
+    return replace(outcome, advice=advice, plan=plan, incident=incident, recoveries=recoveries)
 
 
 def recommend_next_step(incident: Incident) -> Advice | None:
@@ -144,6 +231,10 @@ def recommend_next_step(incident: Incident) -> Advice | None:
         if matching := list(filter(remedy.matches, errors)):
             return build_advice(remedy.advice, matching)
     return None
+
+
+def _preserve_data(outcome: Outcome) -> Advice | None:
+    return _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
 
 
 def _rescue_lost_data(outcome: Outcome) -> Advice | None:
@@ -208,7 +299,7 @@ def _exclude_outsiders(advice: Advice, outcome: Outcome, facts: RecoveryFacts) -
 
 
 def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
-    """Return the plan as an action. One that changes no file only starts servers, in any order."""
+    """Return the plan as an action. One that changes no file only starts servers."""
     advice = Advice(
         AdviceKind.BACK_UP_BEFORE_START if plan.doubts else AdviceKind.CHOOSE_DATA,
         plan=plan,
@@ -221,24 +312,12 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     )
     if procedure.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)
-    servers = procedure.steps[-1].servers
-    stopped = tuple(sid for sid in remedy.peers if sid in servers) if remedy and not advice.remedy else ()
-    return replace(advice, kind=AdviceKind.START_PEER, peers=stopped or servers, start_order=(servers,))
-
-
-def _add_backup(advice: Advice | None, outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
-    """Return the advice with a backup first, if it starts a server while a disk may have the only copy of a commit."""
-    if advice is None or not advice.changes_server:
-        return advice
-    procedure = facts.plan and facts.plan.procedure
-    lacks_plan = facts.needs_plan and not procedure
-    is_unchecked = facts.needs_plan and facts.plan is None and advice.kind in STARTS  # because of a limit
-    if is_unchecked or (facts.has_lost_disk and not (facts.is_serving or procedure)):
-        # No order is known that keeps a server without its data from deciding the election.
-        return Advice(AdviceKind.BACK_UP_BEFORE_START)
-    may_drop = lacks_plan or bool(procedure and procedure.loss.ranges)
-    is_pending = facts.pending is not None and not facts.is_serving
-    return replace(advice, needs_backup=may_drop or is_pending or _is_at_risk(outcome))
+    order = summarize_start_order(procedure)
+    servers = tuple(sid for group in order for sid in group)
+    # An order also applies to the running servers, which the plan stops first.
+    named = remedy.peers if remedy and not (advice.remedy or order[1:]) else ()
+    stopped = tuple(sid for sid in servers if sid in named)
+    return replace(advice, kind=AdviceKind.START_PEER, peers=stopped or servers, start_order=order)
 
 
 def _is_at_risk(outcome: Outcome) -> bool:

@@ -1,4 +1,4 @@
-"""The stage "Explain": adds the explanations to an outcome whose status is final, and then the action."""
+"""The stage "Explain": adds the explanations to a decided outcome, and then the action."""
 
 from __future__ import annotations
 
@@ -6,22 +6,31 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
-from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice
+from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice, would_start_server
 from zabcheck.traces.diagnosis.copies import add_lost_transactions
 from zabcheck.traces.diagnosis.pending_reconfig import find_pending_reconfig
-from zabcheck.traces.diagnosis.recovery_plan import build_plan, find_unfit_servers, needs_plan
+from zabcheck.traces.diagnosis.recovery_plan import (
+    build_plan,
+    find_unfit_servers,
+    has_other_folders,
+    needs_plan,
+    withhold_plan,
+)
 from zabcheck.traces.diagnosis.repair import find_safe_repair
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.diagnosis.unchecked import add_unchecked_guarantees
 from zabcheck.traces.disruptions.builder import add_disruptions
+from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.results.incident import EvidenceSource
+from zabcheck.traces.results.restart import DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from zabcheck.checker.diagnostics import StopReason
+    from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.rule_engine import Validator
@@ -45,7 +54,7 @@ def explain(
     may_read: bool = True,
     is_live: bool = False,
 ) -> Outcome:
-    """Add the explanations that the limits leave time for. None of them changes the status.
+    """Add the explanations that the limits leave time for. Only advice to start no server changes the status.
 
     Args:
         outcome: the decided outcome, whose incident is that of one of the ``views``.
@@ -54,36 +63,22 @@ def explain(
         may_read: false to omit the explanations that read the recording again.
         is_live: whether only the logs were validated, as they grew.
     """
-    facts = RecoveryFacts()
+    validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
+    facts = _collect_facts(outcome, recording, validator)
+    has_read_disks = may_read and not is_live
+    unfinished = "the data directories were not read in full"
+
+    def lacks_plan() -> bool:
+        if facts.plan or facts.pending or facts.is_serving or not recording.files.disks:
+            return False
+        return would_start_server(outcome, facts) or (
+            has_read_disks and needs_plan(outcome, recording, validator.final_disks)
+        )
 
     def add_explanations() -> Outcome:
         nonlocal outcome
-        validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
         if may_read or is_live:  # otherwise, the unread events may have the evidence
             outcome = add_unchecked_guarantees(outcome, validator.final_histories, validator.final_disks)
-        facts.pending = find_pending_reconfig(
-            outcome, validator.final_histories, validator.members, validator.final_disks
-        )
-        has_empty_voter = _has_empty_voter(recording, validator)
-        facts.has_lost_disk = has_empty_voter or _has_older_disk(outcome, validator)
-        # After a power loss, the logs end with a leader too. Unfit directories contradict them, but not a probe.
-        is_from_logs = outcome.incident is not None and outcome.incident.as_of_source is EvidenceSource.LOGS
-        unfit = find_unfit_servers(outcome, recording, validator.final_disks)
-        has_data = any(disk.last_zxid for disk in validator.final_disks.values())
-        lacks_quorum = has_data and not validator.members.is_quorum(
-            frozenset(validator.members.voters) - unfit
-        )
-        facts.is_serving = outcome.is_serving and not (is_from_logs and (has_empty_voter or lacks_quorum))
-        if configs := validator.members.config_history:
-            facts.removed = (
-                frozenset(validator.members.sids)
-                - configs.latest_committed.sids
-                - configs.configurations[-1].sids
-            )
-        facts.removed |= frozenset(recording.removed_servers)
-        # The search models one configuration, and stops every server.
-        may_search = not (is_live or facts.is_serving or facts.pending)
-        facts.needs_plan = may_search and needs_plan(outcome, recording, validator.final_disks)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,
@@ -102,17 +97,74 @@ def explain(
             outcome = add_lost_transactions(outcome, recording)
             outcome = add_root_cause(outcome, recording)
         facts.reset = find_safe_reset(outcome, recording)
-        if facts.needs_plan:
+        facts.repair = find_safe_repair(outcome, recording.members)
+        if has_read_disks and lacks_plan():
             facts.plan = build_plan(outcome, recording)
             outcome = replace(outcome, restart=facts.plan.restart)
-        facts.repair = find_safe_repair(outcome, recording.members)
         return outcome
 
     def on_stop(reason: StopReason) -> Outcome:
-        return replace(outcome, remarks=(*outcome.remarks, f"the diagnosis is incomplete: {reason}"))
+        nonlocal unfinished
+        unfinished = f"the diagnosis is incomplete: {reason}"
+        return replace(outcome, remarks=(*outcome.remarks, unfinished))
 
     explained = run_within_limits(add_explanations, on_stop, grace=RESULT_GRACE, min_seconds=MIN_SECONDS)
+    if lacks_plan():
+        facts.plan = withhold_plan(recording, DoubtKind.UNFINISHED, unfinished)
     return add_advice(explained, recording.conflict_kind, facts)
+
+
+def _collect_facts(outcome: Outcome, recording: OpenRecording, validator: Validator) -> RecoveryFacts:
+    """Return the facts that need no further reading, and that no limit may leave unknown."""
+    members, removed = validator.members, frozenset(recording.removed_servers)
+    if configs := members.config_history:
+        removed |= frozenset(members.sids) - configs.latest_committed.sids - configs.configurations[-1].sids
+    facts = RecoveryFacts(
+        has_lost_disk=_has_empty_voter(recording, validator) or _has_older_disk(outcome, validator),
+        is_serving=_is_serving(outcome, recording, validator),
+        removed=removed,
+        pending=find_pending_reconfig(outcome, validator.final_histories, members, validator.final_disks),
+    )
+    # The planner models one configuration and stops every server, so it cannot end a pending reconfiguration.
+    pending = facts.pending if recording.files.disks and not facts.is_serving else None
+    if pending and (facts.has_lost_disk or not _can_resume(pending, outcome, recording, validator)):
+        facts.plan = withhold_plan(recording, DoubtKind.PENDING_RECONFIG, pending.name)
+    return facts
+
+
+def _is_serving(outcome: Outcome, recording: OpenRecording, validator: Validator) -> bool:
+    """Return whether a quorum serves with the supplied disks."""
+    incident, members = outcome.incident, validator.members
+    if incident is None or incident.is_outage:
+        return outcome.is_serving
+    is_from_logs = incident.as_of_source is EvidenceSource.LOGS
+    probes = [each.probe for each in validator.final_histories.values() if each.probe]
+    # Even a follower shows a quorum, unless its leader may just have failed.
+    if (outcome.is_serving or not (incident.down or incident.leader)) and any(
+        probe.mode in ROLE_BY_MODE and (probe.is_collected or not is_from_logs) for probe in probes
+    ):
+        return True
+    # After a power loss, the logs end with a leader too. Unfit directories contradict them.
+    unfit = find_unfit_servers(outcome, recording, validator.final_disks)
+    has_data = any(disk.last_zxid for disk in validator.final_disks.values())
+    lacks_quorum = has_data and not members.is_quorum(frozenset(members.voters) - unfit)
+    return outcome.is_serving and not (
+        is_from_logs and (lacks_quorum or _has_empty_voter(recording, validator))
+    )
+
+
+def _can_resume(
+    pending: PendingReconfig, outcome: Outcome, recording: OpenRecording, validator: Validator
+) -> bool:
+    """Return whether no voter's disk shows damage or a restore, and there is no start order to choose."""
+    voters, histories = frozenset(validator.members.voters), validator.final_histories
+    zxids = {sid: disk.last_zxid for sid, disk in validator.final_disks.items() if sid in voters}
+    return not (
+        has_other_folders(recording)
+        or voters & find_unfit_servers(outcome, recording, validator.final_disks)
+        or any(zxids[sid] < histories[sid].disk.last_zxid for sid in zxids.keys() & histories.keys())
+        or (len(voters.intersection(pending.next_step.peers)) > 1 and len({*zxids.values()}) > 1)
+    )
 
 
 def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
@@ -125,11 +177,13 @@ def add_resync_advice(outcome: Outcome, recording: OpenRecording) -> Outcome:
 
 
 def _has_empty_voter(recording: OpenRecording, validator: Validator) -> bool:
-    """Return whether a voter's directory has no transaction, or only a ``myid``, while another has some."""
-    zxids = dict.fromkeys(recording.files.myids, 0) | {
+    """Return whether a voter's directory has no transaction, while another has some."""
+    zxids = dict.fromkeys(recording.layouts, 0) | {
         sid: disk.last_zxid for sid, disk in validator.final_disks.items()
     }
-    return any(zxids.values()) and any(zxids.get(sid) == 0 for sid in recording.members.voters)
+    # Without a zoo.cfg, a server that has no data is not known as a member.
+    unknown = () if recording.ensemble else zxids.keys() - recording.members.sids
+    return any(zxids.values()) and any(zxids.get(sid) == 0 for sid in (*recording.members.voters, *unknown))
 
 
 def _has_older_disk(outcome: Outcome, validator: Validator) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import pack_zxid
 from zabcheck.traces.incidents.reconfig_stalls import find_pending_config, list_joiner_votes, select_running
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import StallKind
@@ -34,6 +35,7 @@ class PendingReconfig:
     no_restart: frozenset[int]
     next_step: Advice
     is_stalled: bool
+    name: str = ""  # follows "the reconfiguration" in text
 
     def allows(self, advice: Advice) -> bool:
         """Return whether a step leaves the protected servers alone."""
@@ -90,7 +92,8 @@ def find_pending_reconfig(
         step = Advice(AdviceKind.RESTART_SOLE_VOTER, members.voters[0], tuple(sorted(added)))
     else:
         step = Advice(AdviceKind.AVOID_RESTARTS)
-    return PendingReconfig(no_start, no_restart, step, stall is not None)
+    name = f"{pack_zxid(config.version):#x}" if config else f"that adds server {min(joiners)}"
+    return PendingReconfig(no_start, no_restart, step, stall is not None, name)
 
 
 def _is_restart_safe(

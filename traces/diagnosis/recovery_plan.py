@@ -4,12 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.results.advice import Advice, AdviceKind
+from zabcheck.traces.results.plan import RecoveryPlan, StepKind
+from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartResult
+from zabcheck.traces.results.status import Status
+
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome
-    from zabcheck.traces.results.plan import RecoveryPlan
+    from zabcheck.traces.results.plan import Procedure
+    from zabcheck.traces.results.recovery import Recovery
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 
@@ -23,18 +29,21 @@ def find_unfit_servers(
 
 
 def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
-    """Return whether the directories of an ensemble that does not serve may decide how to start it."""
-    files, incident = recording.files, outcome.incident
-    if not files.disks or not (recording.ensemble or recording.is_standalone or recording.members.voters[1:]):
-        return False
+    """Return whether supplied disks that no quorum serves need a plan, even if no other advice starts a server."""
+    incident, voters = outcome.incident, recording.members.voters
+    if (incident and incident.is_outage) or outcome.status is Status.DIVERGED or recording.read_errors:
+        return True
+    is_known = recording.ensemble or recording.is_standalone or len(recording.layouts) > 1
+    if not is_known or {*voters} - recording.layouts.keys():
+        return False  # a part of an ensemble, whose other servers may serve
     unfit = find_unfit_servers(outcome, recording, disks)
-    if {*recording.members.voters} - {*files.disks, *files.myids}:
-        return bool(incident and incident.is_outage)
     ends = {(disk.last_zxid, frozenset(disk.directory.epochs.items())) for disk in disks.values()}
-    is_unclear = recording.read_errors or any(
-        each.copies or each.unread for each in recording.layouts.values()
-    )
-    return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or is_unclear)
+    return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or has_other_folders(recording))
+
+
+def has_other_folders(recording: OpenRecording) -> bool:
+    """Return whether the recording has data that its server does not, or may not, read."""
+    return any(each.copies or each.unread for each in recording.layouts.values())
 
 
 def shows_loss(outcome: Outcome) -> bool:
@@ -47,3 +56,40 @@ def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:
 
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf(), trees=outcome.replicas)
     return planner.plan_recovery(ensemble, search.search_problem, lambda: shows_loss(outcome))
+
+
+def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> RecoveryPlan:
+    """Return a plan that has only the reason why the planner gave no result."""
+    return RecoveryPlan(RestartResult(), recording.members.release, doubts=(Doubt(kind, detail=detail),))
+
+
+def summarize_start_order(procedure: Procedure) -> tuple[tuple[int, ...], ...]:
+    """Return the servers that start first and, if there are any, all those that wait for a leader."""
+    first, *later = (step.servers for step in procedure.steps if step.kind is StepKind.START)
+    return (first, tuple(sid for group in later for sid in group)) if later else (first,)
+
+
+def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -> dict[int, Advice]:
+    """Return the whole procedure as the advice of each repaired server, if it only moves files aside."""
+    files: dict[int, tuple[str, ...]] = {}
+    for step in procedure.steps[1:]:
+        for each in step.operations:
+            if step.kind is not StepKind.MOVE_FILES or not each.files:
+                return {}
+            files[each.server] = (*files.get(each.server, ()), *each.files)
+    order = summarize_start_order(procedure)
+    return {
+        each.server: Advice(
+            AdviceKind.MOVE_FILES_ASIDE,
+            each.server,
+            tuple(sid for sid in order[0] if sid not in files or each.server not in order[0]),
+            files=files[each.server],
+            needs_backup=True,
+            further_repairs=tuple(item for item in files.items() if item[0] != each.server),
+            start_order=order,
+            is_confirmed=not procedure.loss.ranges,
+            is_preventive=bool(each.faults),
+        )
+        for each in recoveries
+        if each.server in files
+    }

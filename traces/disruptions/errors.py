@@ -111,6 +111,8 @@ def _explain_failed_connection(error: ReportedError, clue: Clue, case: AbsenceEv
     elections = case.server.list_times(ContactKind.LOOKING, None, absence.start, absence.end)
     is_search_long = absence.end - min(elections, default=absence.start) >= ELECTION_GRACE_SECONDS
     weight = Weight.DECISIVE if is_search_long else Weight.LIKELY
+    if clue.advice is AdviceKind.REPLACE_WILDCARD_ADDRESS and _has_reached(case.server, error.to):
+        clue = clue._replace(kind=CauseKind.SERVER_STOPPED, advice=AdviceKind.START_PEER)  # they share a host
     if clue.kind is CauseKind.OTHER and error.is_lost_connection:
         advice = AdviceKind.READ_PEER_LOGS if error.server_message else AdviceKind.CHECK_NETWORK
         return clue._replace(
@@ -137,6 +139,13 @@ def _explain_failed_connection(error: ReportedError, clue: Clue, case: AbsenceEv
         )
     has_returned = absence.is_ongoing and peer is not None and peer.find_next_entry(error.end) < math.inf
     return clue._replace(servers=ends[1:], weight=Weight.CONSEQUENCE if has_returned else weight)
+
+
+def _has_reached(server: ServerEvidence, peer: int | None) -> bool:
+    """Return whether a peer has answered a connection of the server. Votes use the one that the higher id opens."""
+    if peer is None or peer not in server.list_peers(ContactKind.HEARD):
+        return False
+    return peer < server.sid or peer in server.list_peers(ContactKind.CALLBACK_REQUESTED)
 
 
 def _refuses_while_running(peer: ServerEvidence, error: ReportedError, case: AbsenceEvidence) -> bool:

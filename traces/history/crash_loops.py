@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from zabcheck.traces.event import Refused, SnapshotTaken, Started
 from zabcheck.traces.history.clocks import TOLERANCE_SECONDS
 from zabcheck.traces.history.errors import ErrorKey, count_error, identify_error
-from zabcheck.traces.history.probes import convert_to_log_time, is_ordered
+from zabcheck.traces.history.probes import SERVING_MODES, convert_to_log_time, is_ordered
 from zabcheck.traces.history.server import Period, ServerHistory, State
 from zabcheck.traces.results.incident import ErrorCause
 
@@ -92,7 +92,7 @@ def _is_loop(crashes: Sequence[int], history: ServerHistory, histories: Mapping[
     # A standalone server logs no message when it begins to serve, but takes a snapshot just before.
     if history.is_standalone and isinstance(last.start, Refused) and history.find(SnapshotTaken, (Started,)):
         return False
-    # The latest restarts suffice, since each has at least the weight of maintenance.
+    # The latest restarts suffice, since each that counts has at least the weight of maintenance.
     starts = starts[-LOOP_WEIGHT // MAINTENANCE_WEIGHT :]
     return sum(_weigh_restart(index, history, histories) for index in starts) >= LOOP_WEIGHT
 
@@ -109,7 +109,10 @@ def _weigh_restart(index: int, history: ServerHistory, histories: Mapping[int, S
         for period in other.periods
         if period.state is State.STARTING and other.server != history.server
     )
-    return MAINTENANCE_WEIGHT if is_maintenance else SILENT_WEIGHT
+    if not is_maintenance:
+        return SILENT_WEIGHT
+    # The mere number of such restarts does not outweigh a probe that shows service.
+    return 0 if history.reported_mode in SERVING_MODES else MAINTENANCE_WEIGHT
 
 
 def _get_run(periods: Sequence[Period], start: int, end: int) -> list[Period]:

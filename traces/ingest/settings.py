@@ -9,6 +9,7 @@ from operator import eq
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.checker import UsageError
 from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import CONFIG_FILE_SIZE
@@ -22,6 +23,9 @@ DATA_FOLDER = "version-2"
 BACKUP_NAME_PATTERN = re.compile(
     rf"(?:^|[-_.])(?:old|bak|backups?|orig|saved?|copy)(?![a-z])|^{DATA_FOLDER}.", re.IGNORECASE
 )
+# The keys that decide which files a server reads, and which servers vote.
+PATH_KEYS = {key.lower(): key for key in ("dataDir", "dataLogDir", "dynamicConfigFile")}
+MEMBER_KEY_PATTERN = re.compile(r"(?:server|group|weight)\.\d+", re.IGNORECASE)
 
 
 class Folders(NamedTuple):
@@ -48,6 +52,23 @@ def measure_fit(folder: PurePosixPath, configured: Iterable[PurePosixPath]) -> i
 def read_settings(source: Source) -> dict[str, str]:
     properties = parse_properties(read_whole(source, CONFIG_FILE_SIZE).decode("latin-1"), source.name)
     return {key: line.trimmed for key, line in properties.items()}
+
+
+def describe_recased_key(source: Source) -> str | None:
+    """Describe the first key for a path or a member that a configuration has only in the wrong case."""
+    try:
+        settings = read_settings(source)
+    except UsageError:
+        return None  # the file's reader reports this
+    for key in settings:
+        expected = key.lower() if MEMBER_KEY_PATTERN.fullmatch(key) else PATH_KEYS.get(key.lower(), key)
+        if expected not in settings:
+            # A corrected dataLogDir would hide the logs that the server has written to its dataDir.
+            return (
+                f"{source.name}: ZooKeeper does not read the key {key} as {expected}, because keys are "
+                "case-sensitive; supply the file that the server ran with or, if this is it, remove the line"
+            )
+    return None
 
 
 @dataclass(frozen=True)

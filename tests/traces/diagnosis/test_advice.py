@@ -25,7 +25,11 @@ COLLECTIONS = ("faults.tar.xz", "flapping.tar.xz", "maintenance.tar.xz", "restar
 def assert_same_action(text, document):
     """Compare the text, whose lines are joined by single spaces, with the JSON report."""
     action = document["action"] or {}
-    if plan := document["plan"]:
+    if " No plan: " in text:
+        assert document["plan"]["doubts"]
+        assert not action.get("changes_server")
+        text = text.replace(" No plan: ", " Reason: ")
+    elif plan := document["plan"]:
         steps = plan["steps"] or next((choice["steps"] for choice in plan["choices"]), [])
         assert all(f" {step['number']}. " in text for step in steps)
         assert all((each["command"] or "") in text for step in steps for each in step["operations"])
