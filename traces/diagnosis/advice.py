@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.diagnosis.recovery_plan import list_planned_repairs, summarize_start_order
+from zabcheck.traces.diagnosis.recovery_plan import list_planned_repairs
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
@@ -94,7 +94,7 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return advice
     if plan and plan.procedure:
         needs_backup = bool(plan.procedure.loss.ranges) or _is_at_risk(outcome)
-        return replace(advice, needs_backup=needs_backup, start_order=summarize_start_order(plan.procedure))
+        return replace(advice, needs_backup=needs_backup, start_order=plan.procedure.start_order)
     if facts.has_lost_disk and not facts.is_serving:
         # No order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
@@ -121,7 +121,7 @@ def _is_plan_the_action(
     plan: RecoveryPlan, step: Advice | None, outcome: Outcome, facts: RecoveryFacts
 ) -> bool:
     """Return whether the plan replaces a step. A restart remains only if the plan permits it at any time."""
-    order = summarize_start_order(plan.procedure) if plan.procedure else ()
+    order = plan.procedure.start_order if plan.procedure else ()
     if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
         return True
     if step and step.changes_server:
@@ -130,8 +130,9 @@ def _is_plan_the_action(
     if outcome.status is Status.DIVERGED or _preserve_data(outcome):
         # Only a procedure includes the backup. `Outcome.plan` has the reasons for a withheld one.
         return bool(order) and (is_outage or outcome.status is Status.DIVERGED)
-    has_file_doubt = any(facts.has_lost_disk or doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
-    return plan.is_urgent or (step is None and (is_outage or has_file_doubt))
+    may_drop = facts.has_lost_disk or any(each.dropped for each in plan.restart.orders)
+    is_unsafe = any(may_drop or doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
+    return plan.is_urgent or (step is None and (is_outage or is_unsafe))
 
 
 def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
@@ -312,7 +313,7 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     )
     if procedure.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)
-    order = summarize_start_order(procedure)
+    order = procedure.start_order
     servers = tuple(sid for group in order for sid in group)
     # An order also applies to the running servers, which the plan stops first.
     named = remedy.peers if remedy and not (advice.remedy or order[1:]) else ()

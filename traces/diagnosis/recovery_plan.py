@@ -63,12 +63,6 @@ def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> Rec
     return RecoveryPlan(RestartResult(), recording.members.release, doubts=(Doubt(kind, detail=detail),))
 
 
-def summarize_start_order(procedure: Procedure) -> tuple[tuple[int, ...], ...]:
-    """Return the servers that start first and, if there are any, all those that wait for a leader."""
-    first, *later = (step.servers for step in procedure.steps if step.kind is StepKind.START)
-    return (first, tuple(sid for group in later for sid in group)) if later else (first,)
-
-
 def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -> dict[int, Advice]:
     """Return the whole procedure as the advice of each repaired server, if it only moves files aside."""
     files: dict[int, tuple[str, ...]] = {}
@@ -77,7 +71,7 @@ def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -
             if step.kind is not StepKind.MOVE_FILES or not each.files:
                 return {}
             files[each.server] = (*files.get(each.server, ()), *each.files)
-    order = summarize_start_order(procedure)
+    order = procedure.start_order
     return {
         each.server: Advice(
             AdviceKind.MOVE_FILES_ASIDE,

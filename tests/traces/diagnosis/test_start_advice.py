@@ -53,13 +53,9 @@ def test_an_outage_that_only_probes_show_gets_the_order_of_the_plan(name, copy, 
     *_, document = run_validate(root, capsys, "--release", "3.8.0")
     first, *others = (step["servers"] for step in document["plan"]["steps"] if step["kind"] == "start")
     later = [sid for group in others for sid in group]
-    if (action := document["action"])["kind"] == "follow_plan":
-        assert action["start_order"] == []
-    else:
-        assert (action["start_order"], action["peers"]) == (
-            [first, later] if later else [first],
-            first + later,
-        )
+    action = document["action"]
+    assert action["start_order"] == ([first, later] if name == "restored" else [first])
+    assert (action["kind"], action["peers"]) == ("start_peer", first + later)
 
 
 @pytest.mark.parametrize("name", ["lagging", "full-disk", "outage-full-disk"])
@@ -90,8 +86,9 @@ def test_diverged_disks_keep_their_backup_and_show_why_there_is_no_plan(copy, ca
     assert "No plan: the recording has no data directory of server 2" in text
 
 
-def test_a_withheld_plan_is_inconclusive(copy, capsys):
-    remove(root := copy("one-wiped"), "**/zoo.cfg")
+@pytest.mark.parametrize("name", ["one-wiped", "two-wiped", "restored"])
+def test_a_withheld_plan_is_inconclusive(name, copy, capsys):
+    remove(root := copy(name), "**/zoo.cfg")
     code, _, document = run_validate(root, capsys)
     assert (code, document["headline"]) == (3, "no safe start is known (unknown voters)")
 
@@ -119,16 +116,19 @@ def test_a_pending_reconfiguration_is_not_resumed_with_a_changed_disk(change, tm
 )
 def test_the_advice_of_a_recovery_loses_nothing(name, copy):
     outcome = validate(root := copy(name), "3.8.0")
-    advice = next((each.advice for each in outcome.recoveries if each.advice), None)
-    kinds = {step.kind for step in outcome.plan.procedure.steps}
-    assert (advice is None) == ("copy" in kinds)
-    if advice:
-        assert (advice.kind, advice.server) == (AdviceKind.MOVE_FILES_ASIDE, 3)
-        for sid, files in ((advice.server, advice.files), *advice.further_repairs):
-            for file in files:
-                (root / f"s{sid}/version-2/{file}").unlink()
-        assert all(each.starts for each in validate(root, "3.8.0").recoveries)
-        assert not any(list_lost(root, first) for first in combinations(advice.start_order[0], 2))
+    (advice,) = (each.advice for each in outcome.recoveries if each.advice)
+    assert (advice.kind, advice.server, advice.further_repairs) == (AdviceKind.MOVE_FILES_ASIDE, 3, ())
+    for file in advice.files:
+        (root / "s3/version-2" / file).unlink()
+    assert all(each.starts for each in validate(root, "3.8.0").recoveries)
+    assert not any(list_lost(root, first) for first in combinations(advice.start_order[0], 2))
+
+
+def test_a_recovery_has_no_advice_if_the_plan_needs_a_copy(copy):
+    remove(root := copy("full-disk"), "s1/version-2/snapshot.*")
+    outcome = validate(root, "3.8.0")
+    assert "copy" in [step.kind for step in outcome.plan.procedure.steps]
+    assert [each.advice for each in outcome.recoveries if each.repair] == [None]
 
 
 @pytest.mark.parametrize(
