@@ -252,7 +252,17 @@ RESTART: Keys = (
 
 # traces/results/plan.py
 
-PLAN_OPERATION: Keys = ("server", "path", "target", "files", "size", "accepted_epoch", "checksum", "archive")
+PLAN_OPERATION: Keys = (
+    "server",
+    "path",
+    "target",
+    "files",
+    "size",
+    "accepted_epoch",
+    "checksum",
+    "max_epoch",
+    "archive",
+)
 PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count", "min_znode_count")
 PLAN_LOSS: Keys = (
     *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),

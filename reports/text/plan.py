@@ -175,18 +175,18 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Action", f"{remedies}; start no server yet".removeprefix("; ")
     elif plan.choices:
         first = plan.choices[0]
-        reason = "a copy is ahead of every disk" if first.folder else "no usable disk has everything"
+        reason = "a copy has data that the disks lack" if first.folder else "no usable disk has everything"
         reason = "a later epoch may omit writes" if first.loss.revived and not first.loss.ranges else reason
         decision = "which to keep" if plan.choices[1:] else "whether to accept this"
         yield "Action", f"{reason}, so decide {decision}; restart the clients afterwards"
     for choice in plan.choices if len(plan.choices) > 1 or not plan.doubts else ():
         loss = f"loses {describe_loss(choice.loss) or 'nothing that was supplied'}"
         label = f"Keep {choice.source}" + f"+{choice.snapshot_source}" * (choice.snapshot_source is not None)
-        yield ("Keep copy", f"{choice.folder}: {loss}") if choice.folder else (label, loss)
+        yield ("Keep copy", f"{_name_source(choice)}: {loss}") if choice.folder else (label, loss)
     if plan.ignored_copies:
         yield (
             "Not used",
-            f"a later epoch omits the last writes in {format_paths(plan.ignored_copies)}; keep those files",
+            f"a later epoch omits some or all writes in {format_paths(plan.ignored_copies)}; keep those files",
         )
 
 
@@ -200,7 +200,10 @@ def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, 
         return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
     if plan.choices:
         return "Plan", f"to keep {_name_source(procedure)}"
-    return "Plan", f"may lose {loss}" if loss else "keeps every transaction that some disk has"
+    text = f"may lose {loss}" if loss else "keeps every transaction that some disk has"
+    if procedure.start_order[1:] and not (plan.alternative or procedure.search.is_one_order):
+        text += "; no copy was found after which the servers can start together"
+    return "Plan", text
 
 
 def list_procedures(plan: RecoveryPlan) -> Sequence[Procedure]:

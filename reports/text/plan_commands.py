@@ -17,8 +17,12 @@ if TYPE_CHECKING:
 # The script that replaces a disk. Its arguments are the dataDir and any dataLogDir. One script does it all,
 # because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
 _VERIFY = (
-    'for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum log.* snapshot.* *Epoch) 2>/dev/null | sort; echo; done'
-    " | sha256sum | grep -q ^$sum || { echo wrong copy: copy again, or get a new plan >&2; exit 1; }; sync"
+    'no() { echo "$*" >&2; exit 1; };'
+    ' for d; do [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide; done;'
+    ' ! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null || no this server has run: get a new plan;'
+    ' for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null'
+    ' | grep -E "  ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" | sort; echo; done'
+    " | sha256sum | grep -q ^$sum || no wrong copy: copy again, or get a new plan; sync"
 )
 _SET_ASIDE = (
     'for d; do [ -e "$d/$new" ] && [ -e "$d/$v" ] || continue;'
@@ -69,5 +73,6 @@ def _format_moves(operation: Operation) -> str:
 def _format_replacement(renames: Sequence[Operation]) -> str:
     paths = {"v": renames[0].path, "new": renames[-1].path, "old": renames[0].target or ""}
     names = " ".join(f"{name}={quote(posixpath.basename(path))}" for name, path in paths.items())
-    script = f"export LC_ALL=C {names} sum={renames[0].checksum}; {_VERIFY}; {_SET_ASIDE}; {_INSTALL}"
+    names += f" epoch={renames[0].max_epoch} sum={renames[0].checksum}"
+    script = f"export LC_ALL=C {names}; {_VERIFY}; {_SET_ASIDE}; {_INSTALL}"
     return join(["sh", "-ec", script, "sh", *dict.fromkeys(posixpath.dirname(each.path) for each in renames)])

@@ -84,10 +84,17 @@ _DOUBTS = {
         "",
     ),
     DoubtKind.LATER_COPY: (
-        "{detail} has later transactions than every disk, and no server reads it",
+        "{detail} has data that the disks lack, and no server reads it",
         (
             "to keep them, put the snapshots, logs and epoch files of that copy into one new folder, and pass it to "
             "`zabcheck check restart` with --restore N=DIR for {servers}; to give them up, leave the copy out"
+        ),
+    ),
+    DoubtKind.UNREAD_DATA: (
+        "{detail} was not read, and may have later data",
+        (
+            "in the recording, replace it with a new folder that has its data files under their original names, or "
+            "leave it out if it has none"
         ),
     ),
     DoubtKind.EARLIER_LOSS: ("the recording shows lost commits, and a start may drop their last copy", ""),
@@ -237,7 +244,7 @@ def list_disk_assumptions(
     if result.has_leader_mismatch:
         yield "the trees are right, and a leader that lacked znodes wrote the digests that they fail"
     if result.moved_logs:
-        yield f"the last transaction logs of {format_servers(result.moved_logs)} are in the copies"
+        yield f"the copies have all files that were moved out of {format_servers(result.moved_logs)}"
     if result.is_config_given:
         yield "each server that starts has the server.N lines of the given zoo.cfg"
     if result.is_release_assumed:

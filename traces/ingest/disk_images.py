@@ -38,6 +38,7 @@ class DiskLayout:
     misplaced: str | None = None
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
     assumed: str | None = None
+    set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk
 
 
 def find_layouts(
@@ -77,7 +78,8 @@ class _Matcher:
         self._configs = [PurePosixPath(each) for each in files.settings.by_path]
         self._usable = usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
         with_data = [each for each in usable if self._kinds[each] != {LOG} or self._has_myid(each)]
-        self._data = self._choose(with_data or usable, self._rank_data_folder)
+        unnamed = [each for each in usable if not (self._myid and self._is_log_dir(each, self._myid))]
+        self._data = self._choose(with_data or unnamed, self._rank_data_folder)
         self._data_dir = next(map(_get_root, self._data), None)
         named = [each for each in usable if each not in self._data and self._is_log_dir(each, self._data_dir)]
         self._logs = self._choose(named, lambda folder: (-len(folder.parts),))
@@ -102,19 +104,13 @@ class _Matcher:
             self._kinds[one].isdisjoint(self._kinds[other] - {EPOCH}) for one, other in product(disk, copies)
         ):
             doubtful += [folder for folder in copies if self._kinds[folder] != {EPOCH}]
-        # A repair sets wrong epoch files aside, so they are no evidence of a server's fault.
-        kept = {
-            str(folder): [
-                each for each in self._sources[folder] if folder in usable or each.basename not in EPOCH_FILES
-            ]
-            for folder in copies
-        }
         return DiskLayout(
             list(chain.from_iterable(self._sources[folder] for folder in disk)),
-            {folder: sources for folder, sources in kept.items() if sources},
+            {str(folder): self._sources[folder] for folder in copies},
             next(map(str, doubtful), None),
             self._note or next((str(folder) for folder in disk if self._is_misplaced(folder, disk)), None),
             assumed,
+            frozenset(str(folder) for folder in copies if folder not in usable),
         )
 
     def _choose(

@@ -22,6 +22,7 @@ from msgspec import structs
 from zabcheck.checker import UsageError
 from zabcheck.checker.exploration.watchdog import poll_deadline, run_within_limits
 from zabcheck.formats.config import zoo_cfg
+from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import ITF_FILE_SIZE
@@ -295,7 +296,11 @@ class OpenRecording:
         detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
         streams: list[Iterator[Base]] = []
         for sid, layout in self.layouts.items():
-            for number, (name, sources) in enumerate({"": layout.files, **layout.copies}.items()):
+            for number, (name, files) in enumerate({"": layout.files, **layout.copies}.items()):
+                # A repair sets wrong epoch files aside, so they are no evidence of a server's fault.
+                sources = [
+                    each for each in files if name not in layout.set_aside or each.basename not in EPOCH_FILES
+                ]
                 if not sources:
                     continue
                 track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)

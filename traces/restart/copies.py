@@ -24,15 +24,30 @@ if TYPE_CHECKING:
 
 
 def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str]:
-    """Return the folder of each copy, by the disk that its restore would give. Logs alone get the server's snapshot."""
+    """Return the folder of each copy, by the disk that its restore would give."""
     folders = {}
     for sid in sorted(found.keys() & reader.recording.layouts.keys()):
-        for folder, files in _join_halves(reader.recording.layouts[sid].copies):
-            copy = reader.read_repaired(sid, files, DiskKind.RESTORED)
-            if not copy.snapshot_name and (whole := combine(reader, copy, [found[sid]])):
-                copy = replace(whole, kind=DiskKind.RESTORED)
-            folders[copy] = folder
+        halves = _join_halves(reader.recording.layouts[sid].copies)
+        own = {reader.read_repaired(sid, files, DiskKind.RESTORED): folder for folder, files in halves}
+        parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
+        if parts and (whole := _put_back(reader, found[sid], parts)):
+            for part in (each for each in parts if {*each.files} & {*whole.files}):
+                own[whole] = own.pop(part)
+        folders |= own
     return folders
+
+
+def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | None:
+    """Return the disk with the logs or snapshots that were moved out of it, unless its server has run without them."""
+    ordered = sorted((disk, *parts), key=lambda each: (each.last_zxid, each is disk))
+    logs = {zxid: log for each in ordered for zxid, log in sort_by_zxid(each.files, "log")}
+    epochs = [file for file in disk.files if file.basename in EPOCH_FILES]
+    pooled = reader.read(disk.server, [*logs.values(), *epochs], is_changed=True)
+    is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
+    if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
+        return None
+    whole = combine(reader, pooled, sorted(ordered, key=lambda each: -each.snapshot_zxid))
+    return whole and replace(whole, kind=DiskKind.RESTORED)
 
 
 class Copies:
@@ -40,21 +55,21 @@ class Copies:
 
     def __init__(self, folders: Mapping[Disk, str], disks: Sequence[Disk], epochs: Epochs) -> None:
         self.folders = folders
-        # For a server without transaction logs: its snapshot, with the logs of its last epoch from a copy.
+        self._newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
+        # The results of `_put_back`, unless a later transaction suggests that they are only an older backup.
         self.completed = {
-            disk.server: copy
-            for copy, disk in product(folders, disks)
-            if disk.lacks_logs
-            and copy.is_combined
-            and copy.snapshot == disk.snapshot
-            and get_epoch(copy.last_zxid) >= disk.current_epoch
+            copy.server: copy for copy in folders if copy.is_combined and copy.last_zxid >= self._newest
         }
-        self.needed: list[Disk] = []  # no sound disk has their end
+        self.needed: list[Disk] = []  # they are from the last epoch, or no sound disk has their end
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
         self.omitted: list[Disk] = []  # instead of `needed`, if an established epoch omits their end
         self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
         for copy in folders:
             self._classify(copy, disks, epochs)
+
+    def list_loggers(self, zxid: int) -> set[int]:
+        """Return the servers that have logged a transaction, according to their copies."""
+        return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
         ranges = Ranges([*disks, copy])
@@ -66,8 +81,10 @@ class Copies:
         ]
         later = [disk for disk in disks if disk.is_whole and disk not in holders]
         if not end or any((disk.repaired or disk).is_sound for disk in holders):
-            newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
-            self.unlogged += [copy] * (copy.snapshot_end > newest)
+            self.unlogged += [copy] * (copy.snapshot_end > self._newest)
+            self.needed += [copy] * (
+                copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
+            )
         elif not holders and epochs.is_established_after(copy.current_epoch, later):
             self.omitted.append(copy)
         else:

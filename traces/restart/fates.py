@@ -46,8 +46,6 @@ def _decide(
 ) -> Fate:
     members, epochs, span = ensemble.recording.members, ensemble.epochs, problem.ranges[txn]
     holders = [disk for disk in ensemble.at_stake if txn in problem.histories[disk]]
-    if members.is_quorum(frozenset(disk.server for disk in holders if disk in ensemble.found.values())):
-        return Fate.KEPT
     epoch = max((disk.current_epoch for disk in holders), default=0)
     witnesses = [
         disk
@@ -56,24 +54,24 @@ def _decide(
         and disk not in holders
         and (disk.current_epoch > epoch or get_epoch(disk.covered_or_logged_zxid) > get_epoch(span.last))
     ]
+    is_established = epochs.is_established_after(epoch, witnesses)
+    is_on_quorum = members.is_quorum(
+        frozenset(disk.server for disk in holders if disk in ensemble.found.values())
+    )
+    if is_on_quorum and not is_established:
+        return Fate.KEPT
     is_committed = shows_commit(
         span.first, holders, members.quorums, upgrades_sessions=members.upgrades_sessions
     )
     if not witnesses:
         if all(disk in ensemble.copies.folders for disk in holders):
             return Fate.ONLY_IN_COPY
-        is_last = epochs.find_last_joined(ensemble.supplied) <= epoch
+        is_last = epochs.find_last_joined(ensemble.at_stake) <= epoch
         return Fate.KEPT if is_last or is_committed else Fate.CONTESTED
-    # A server whose copy has the range has acknowledged it.
-    copied = (
-        copy
-        for copy in ensemble.copies.folders
-        if any(run.first <= span.first <= run.last for run in copy.runs)
-    )
     if (
         is_committed
-        or members.is_quorum(frozenset(disk.server for disk in (*holders, *copied)))
-        or not epochs.is_established_after(epoch, witnesses)
+        or members.is_quorum(frozenset(span.holders) | ensemble.copies.list_loggers(span.first))
+        or not is_established
         # Servers that share no transaction with the holders have probably begun with empty disks.
         or all(
             problem.histories[disk].isdisjoint(problem.histories[each])

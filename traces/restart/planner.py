@@ -139,10 +139,15 @@ class _Planner:
         is_unclear = doubt.kind is DoubtKind.UNREAD_FOLDER and self._unclear.issuperset(doubt.servers)
         return is_unclear or doubt.kind in DISK_DOUBTS
 
-    def _may_be_accepted(self, doubt: Doubt) -> bool:
+    def _may_be_accepted(self, doubt: Doubt, source: Disk) -> bool:
         """Return whether a choice can name what this doubt puts at risk."""
-        without_logs = {disk.server for disk in self._ensemble.supplied if disk.lacks_logs}
-        is_fallback = doubt.kind is DoubtKind.UNSEEN_COMMITS and without_logs.issuperset(doubt.servers)
+        # Unreadable logs are given up only for a backup that has all the records that can be read.
+        replaceable = {
+            disk.server
+            for disk in self._ensemble.supplied
+            if disk.lacks_logs or (source.kind is DiskKind.RESTORED and source.last_zxid >= disk.last_zxid)
+        }
+        is_fallback = doubt.kind is DoubtKind.UNSEEN_COMMITS and replaceable.issuperset(doubt.servers)
         return is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
 
     def _select_held(self, disk: Disk, *fates: Fate) -> set[Txn]:
@@ -187,15 +192,16 @@ class _Planner:
         )
 
     def _rank_choice(self, source: Disk, choice: Procedure) -> tuple[int, ...]:
-        """Put a copy that is ahead first, and then the smallest loss, unless a discarded write returns."""
+        """Put first a copy that continues all disks, and then the smallest loss, unless a discarded write returns."""
         trees, is_disk = self._ensemble.replicas, source.is_as_found
         has_write = is_disk and any(
             each.has_discarded_write for each in trees.replicas if each.server == source.server
         )
+        lost = sum(each.count for each in choice.loss.ranges if each.may_be_committed)
         return (
-            -len(self._select_held(source, Fate.ONLY_IN_COPY)),
+            -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),
             has_write or bool(self._select_held(source, Fate.PROBABLY_DISCARDED)),
-            choice.loss.path_count,
+            max(lost, choice.loss.path_count),
             is_disk and source.server in trees.odd_servers,
         )
 
@@ -237,7 +243,7 @@ class _Planner:
             problem = ensemble.build_problem(disks, has_copies=True)
             result = self._search(problem)
             self._doubts = tuple(
-                each for each in result.limitations if not (is_choice and self._may_be_accepted(each))
+                each for each in result.limitations if not (is_choice and self._may_be_accepted(each, source))
             )
             if unfinished := [
                 each for each in self._doubts if each.kind is DoubtKind.UNFINISHED and not each.servers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import permutations
+from itertools import islice, permutations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import UsageError
@@ -22,7 +22,7 @@ from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.ranges import Ranges, Span
-from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs
+from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
     UNABLE_KINDS,
@@ -115,13 +115,17 @@ class StoppedEnsemble:
         sources = [disk for disk in disks if disk.is_sound]
         for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
             equals = [each for each in sources if each.last_zxid == disk.last_zxid]
+            # If it is unknown which tree is right, one that has other znodes is offered with the later logs too.
             bases = (
                 base
                 for base in newest + spare * (not equals)
-                if all(self.are_rivals(base, each) for each in equals)
+                if base not in equals and all(self._has_other_znodes(base, each) for each in equals)
             )
             sources += filter(None, [combine(self.reader, disk, bases)])
         return sources
+
+    def _has_other_znodes(self, disk: Disk, kept: Disk) -> bool:
+        return self.are_rivals(kept, disk) and any(self.trees.list_other_znodes(kept, disk))
 
     def are_rivals(self, one: Disk, other: Disk) -> bool:
         """Return whether two disks, each made of supplied files, have different data."""
@@ -235,6 +239,13 @@ class StoppedEnsemble:
         )
         for copy in sorted(later, key=lambda copy: copy.last_zxid)[-1:]:
             yield Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
+        if not (has_copies or later):
+            rivals = (copy for copy in copies.needed for disk in self.supplied if self.are_rivals(disk, copy))
+            yield from (
+                Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
+                for copy in islice(rivals, 1)
+            )
+        yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)
         found = self.found | copies.completed if has_copies else self.found
         yield from list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)
@@ -254,6 +265,7 @@ class _Abstraction:
     def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk], others: Sequence[Disk]) -> None:
         recording, found = ensemble.recording, ensemble.found
         self._members, self._found, self._disks = recording.members, found, disks
+        self._copies = ensemble.copies
         # The transactions on a disk that is wiped or restored are at stake too.
         copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values(), *others)))
         self._ranges = Ranges(copies)
@@ -290,6 +302,9 @@ class _Abstraction:
                     quorums,
                     is_unrelated=is_unrelated,
                     upgrades_sessions=self._members.upgrades_sessions,
+                )
+                or quorums.contains_quorum(
+                    frozenset(disk.server for disk in holders) | self._copies.list_loggers(span.first)
                 )
                 for quorums in self.former_quorums
             ),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from itertools import combinations
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
@@ -27,6 +28,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.settings import Settings
 
 IGNORES_SUFFIXES = "up to 3.5.10"  # ``Util.getZxidFromName``
+ARCHIVE_PATTERN = re.compile(r"\.(?:tar|t[gbx]z2?|zip|7z)(?:\.|$)", re.IGNORECASE)
+RENAMED_PATTERN = re.compile(r"(?:log|snapshot)[._-][0-9a-f]+00[0-9a-f]{6}|^(?:log|snapshot)\.[0-9a-f]+[-_~]")
 
 
 class UnmodeledSetting(NamedTuple):
@@ -75,6 +78,20 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
             yield Doubt(DoubtKind.UNREAD_FOLDER, (disk.server,), place)
         elif layout.misplaced:
             yield Doubt(DoubtKind.MISPLACED_FILES, (disk.server,), layout.misplaced)
+
+
+def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
+    """Yield a doubt for each ignored file that seems to be a renamed data file, or an archive beside the data."""
+    files = recording.files
+    homes = {
+        *files.myids.values(),
+        *(PurePosixPath(each).parent for folders in files.disks.values() for each in folders),
+    }
+    for path in map(PurePosixPath, files.unrecognized):
+        if RENAMED_PATTERN.search(path.name) or (
+            ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes))
+        ):
+            yield Doubt(DoubtKind.UNREAD_DATA, detail=str(path))
 
 
 def _find_ignored_file(recording: OpenRecording, disk: Disk) -> str | None:

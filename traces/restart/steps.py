@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from functools import cache
+from functools import cache, partial
 from itertools import count
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
@@ -196,18 +196,15 @@ class StepWriter:
         old = next(
             name for n in count(self._ensemble.last_epoch) if (name := f"{DATA_FOLDER}.old{n}") not in used
         )
-        for parent, names in self._split(
-            sid, (file.basename for file in self._ensemble.found[sid].files)
-        ).items():
-            yield Operation(
-                sid, format_path(parent / DATA_FOLDER), format_path(parent / old), names, checksum=checksum
-            )
+        found = self._ensemble.found[sid]
+        epoch = max(self._ensemble.last_epoch, found.current_epoch, disk.current_epoch) if checksum else None
+        rename = partial(Operation, sid, checksum=checksum, max_epoch=epoch)
+        for parent, names in self._split(sid, (file.basename for file in found.files)).items():
+            yield rename(format_path(parent / DATA_FOLDER), format_path(parent / old), names)
         if checksum:
             for parent, names in reversed(self._split(sid, (file.basename for file in disk.files)).items()):
                 sibling = parent / name_unfinished(DATA_FOLDER, checksum)
-                yield Operation(
-                    sid, format_path(sibling), format_path(parent / DATA_FOLDER), names, checksum=checksum
-                )
+                yield rename(format_path(sibling), format_path(parent / DATA_FOLDER), names)
 
 
 def _join(kind: StepKind, *groups: Iterable[Operation], source: int | None = None) -> Iterator[Step]:

@@ -46,6 +46,8 @@ class Operation:
 
     It begins the SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line.
     """
+    max_epoch: int | None = None
+    """With `checksum`: a higher ``currentEpoch`` shows that the server has run since, and prevents the renames."""
     archive: str | None = None
     """For `StepKind.RESTORE`: the archive that is unpacked to `target`, on the machine that has it."""
     is_partial: bool = False

@@ -127,6 +127,7 @@ class DoubtKind(StrEnum):
     UNSEEN_COMMITS = "unseen commits"
     REPLACED_HISTORY = "replaced history"
     LATER_COPY = "later copy"
+    UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
@@ -169,7 +170,7 @@ class RestartResult:
     build: str | None = None
     """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
     moved_logs: tuple[int, ...] = ()
-    """The servers without transaction logs, of which a copy is assumed to have the last ones."""
+    """The servers whose disks lack files, of which their copies are assumed to have all."""
     without_myid: tuple[int, ...] = ()
     """The servers that start, although the recording has no directory of them."""
     has_leader_mismatch: bool = False

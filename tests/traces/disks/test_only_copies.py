@@ -65,7 +65,7 @@ def test_the_only_complete_tree_is_on_a_disk_with_other_damage(tmp_path):
     write_trees(tmp_path, leader, zxids[-1], leader.tree, without(leader.tree, "/lost"), zxids)
     write_file(tmp_path / "s1", "snapshot.100000003", b"")
     plan, wiped = check(tmp_path).plan, check(tmp_path, wipe=1)
-    assert (plan.procedure, plan.choices) == (None, ())
+    assert (plan.procedure.snapshot_source, plan.procedure.steps[-1].znode_count) == (1, 7)
     assert (wiped.verdict, wiped.plan.procedure, wiped.plan.choices) == ("incomplete", None, ())
 
 

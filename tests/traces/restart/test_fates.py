@@ -4,8 +4,9 @@ import shutil
 
 import pytest
 
+from tests.traces.disks.test_only_copies import without, write_trees
 from tests.traces.replica_files import Leader
-from tests.traces.restart.ensembles import Server, write_ensemble, zxids
+from tests.traces.restart.ensembles import Server, encode_log, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
 
@@ -100,3 +101,46 @@ def test_the_lowest_node_count_omits_what_can_expire(release, counts, tmp_path):
         leader.write_log(home, written)
     step = check(tmp_path, release=release).plan.procedure.steps[-1]
     assert (step.znode_count, step.min_znode_count) == counts
+
+
+def test_the_epoch_files_of_a_copy_count(tmp_path):
+    plan = check(add_copy(write_ensemble(tmp_path / "r", TAIL), 2, Server(SOME, 5))).plan
+    assert (summarize_choices(plan), [*map(list_epochs, plan.choices)]) == ([(0, 5), (5, 0)], [{5}, {5}])
+
+
+def test_a_copy_shows_a_commit_and_replaces_a_wiped_disk(tmp_path):
+    folder = add_copy(write_ensemble(tmp_path / "r", TAIL), 2, Server(ALL, 1))
+    procedure = check(folder, wipe=3).plan.procedure
+    assert (check(folder).verdict, procedure.source, procedure.loss.ranges) == ("violated", 2, ())
+
+
+def test_logs_that_were_moved_away_are_put_back(tmp_path):
+    files = {f"log.{part[0]:x}": encode_log(part) for part in (ALL[:4], ALL[4:7], ALL[7:])}
+    for home in write_ensemble(tmp_path, [Server(ALL, 1, files=files)] * 3).iterdir():
+        for folder, name in zip(("moved-a", "moved-b"), [*files][1:], strict=True):
+            (home / folder).mkdir()
+            (home / "version-2" / name).rename(home / folder / name)
+    assert summarize_choices(check(tmp_path).plan) == [(0, 0), (5, 0)]
+
+
+def test_a_quorum_that_was_restored_from_one_backup_names_the_tail_that_it_revives(tmp_path):
+    plan = check(
+        write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), Server(SOME + zxids(2, 50), 2)])
+    ).plan
+    assert summarize_choices(plan) == [(5, 0), (50, 5)]
+
+
+def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
+    written = create_nodes(leader := Leader(has_digests=False), "/a", "/lost")
+    write_trees(tmp_path, leader, written[-1], leader.tree, without(leader.tree, "/lost"), written)
+    (tmp_path / "s1/version-2").rename(tmp_path / "s1/version-2.bak")
+    shutil.copytree(tmp_path / "s2/version-2", tmp_path / "s1/version-2")
+    result = check(tmp_path)
+    assert (result.verdict, result.plan.procedure.steps[-1].znode_count) == ("incomplete", 7)
+
+
+@pytest.mark.parametrize("name", ["backup.tar.xz", "version-2/log.10000000a_bak"])
+def test_data_that_was_not_read_withholds_the_plan(name, tmp_path):
+    (write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1" / name).write_bytes(encode_log(zxids(1, 12, 10)))
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])

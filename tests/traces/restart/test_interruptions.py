@@ -40,7 +40,8 @@ def finish(steps, homes):
     for step in steps:
         change_files(step, homes)
         change_files(step, homes)
-    assert [*map(read_disk, homes.values())] == [complete] * 3
+    assert (read_disk(homes[1]), read_disk(homes[3])) == (complete, complete)
+    assert read_disk(homes[2]) in (complete, {})  # every quorum has a complete disk
 
 
 @pytest.mark.parametrize("fault", ["missing", "short", "misplaced", "no folder"])
@@ -103,3 +104,29 @@ def test_a_restore_unpacks_its_archive(form, homes, tmp_path):
         pytest.skip("unzip is not installed")
     archive = shutil.make_archive(str(tmp_path / "back up"), form, homes[3])
     finish(request_steps(homes[1].parent, restore={1: archive, 2: archive}), homes)
+
+
+@pytest.mark.parametrize("change", ["has run", "is a link"])
+def test_a_disk_that_is_not_the_recorded_one_is_not_replaced(change, homes, capfd):
+    steps, folder = request_steps(homes[1].parent), homes[1] / DATA / "version-2"
+    if change == "has run":
+        (folder / "currentEpoch").write_text("3")
+    else:
+        folder.symlink_to(folder.rename(homes[1] / "volume"))
+    before = read_disk(homes[1])
+    with pytest.raises(subprocess.CalledProcessError):
+        finish(steps, homes)
+    assert (read_disk(homes[1]), change in capfd.readouterr().err) == (before, True)
+
+
+@pytest.mark.parametrize("name", ["version-2", "version-2.bak"])
+def test_a_copy_of_whole_folders_passes_despite_stray_files(name, homes):
+    for folder in [*homes[3].glob("*/version-2")]:
+        (folder / "log.sha256").touch()
+        folder.rename(folder.with_name(name))
+    plan = serialize_plan(check(homes[1].parent, transactions=0).plan)
+    _, copy, rename, *_ = (plan["alternative"] or plan["choices"][0])["steps"]
+    for each in copy["operations"]:
+        shutil.copytree(homes[3] / each["path"], homes[each["server"]] / each["target"])
+    change_files(rename, homes)
+    assert read_disk(homes[1]) == read_disk(homes[3], name)

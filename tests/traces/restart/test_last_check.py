@@ -1,5 +1,6 @@
 """The last check stops mutants of the planner that would lose data."""
 
+# ruff: noqa: SLF001 - the mutants change private methods
 import inspect
 import textwrap
 

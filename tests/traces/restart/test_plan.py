@@ -49,10 +49,10 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
         main([*command, "--json", str(report)])
         plans.append(json.loads(report.read_text())["plan"])
         rows = [row for row in capsys.readouterr().out.splitlines() if "r.json" not in row]
-        # A fallback has both the doubt and the steps. Each must fit.
-        steps = next((n for n, row in enumerate(rows) if row.startswith("  Fallback:")), 0)
-        for part in (rows[:steps], rows[steps:]):
-            assert sum(-(-len(row) // 80) or 1 for row in part) <= 24
+        # The command that replaces a disk is pasted as one line, and not read.
+        assert (
+            sum(1 if "sh -ec" in row else -(-len(row) // 80) or 1 for row in rows) <= 24 + 3 * PLANS[name][2]
+        )
     assert plans[0] == plans[1]
     steps = plans[0]["steps"] or plans[0]["choices"][0]["steps"]
     assert (
