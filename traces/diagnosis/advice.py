@@ -126,10 +126,9 @@ def _is_plan_the_action(
         return True
     if step and step.changes_server:
         return not order or step.server not in (None, *order[0])
-    is_outage = bool(outcome.incident and outcome.incident.is_outage)
     if outcome.status is Status.DIVERGED or _preserve_data(outcome):
-        # Only a procedure includes the backup. `Outcome.plan` has the reasons for a withheld one.
-        return bool(order) and (is_outage or outcome.status is Status.DIVERGED)
+        return False  # the backup comes first, and `Outcome.plan` has the reasons for a withheld plan
+    is_outage = bool(outcome.incident and outcome.incident.is_outage)
     may_drop = facts.has_lost_disk or any(each.dropped for each in plan.restart.orders)
     is_unsafe = any(may_drop or doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
     return plan.is_urgent or (step is None and (is_outage or is_unsafe))
