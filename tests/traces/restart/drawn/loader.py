@@ -1,0 +1,67 @@
+"""Loads the drawn files as ZooKeeper does, without zabcheck's readers. A tree maps paths to data."""
+
+from io import BytesIO
+
+from tests.real.diagnosis.disk import get_zxid, read_log
+
+RELEASE = "3.8.0"  # refuses to start with an empty log
+CREATE, DELETE, SET_DATA = 1, 2, 5
+ACL_SIZE, STAT_SIZE = 35, 68  # each with the key of an ACL
+
+
+def read_buffer(stream):
+    return stream.read(int.from_bytes(stream.read(4)))
+
+
+def read_snapshot(content):
+    stream, tree = BytesIO(content[20:]), {}  # after the header and the empty table of sessions
+    stream.read(int.from_bytes(stream.read(4)) * ACL_SIZE)
+    while (path := read_buffer(stream).decode()) != "/":
+        tree[path] = read_buffer(stream)
+        if len(stream.read(STAT_SIZE)) < STAT_SIZE:
+            return None
+    return tree
+
+
+class Image:
+    """The files of a disk or of a copy, and the state of a server that starts from them."""
+
+    def __init__(self, paths):
+        files = {path: path.read_bytes() for path in sorted(paths) if path.is_file()}
+        logs = [content for path, content in files.items() if path.stem == "log"]
+        self.records = {record.zxid: record for content in logs for record in read_log(content)}
+        trees = {get_zxid(path): read_snapshot(files[path]) for path in files if path.stem == "snapshot"}
+        self.snapshots = {zxid: tree for zxid, tree in trees.items() if tree}
+        self.base = max(self.snapshots, default=0)
+        self.last = max([self.base, *self.records])
+        self.tree = dict(self.snapshots.get(self.base, {}))
+        for zxid, record in sorted(self.records.items()):
+            if zxid > self.base and record.kind in (CREATE, DELETE, SET_DATA):
+                path = read_buffer(stream := BytesIO(record.body)).decode()
+                if record.kind == DELETE:
+                    self.tree.pop(path, None)
+                elif record.kind == CREATE or path in self.tree:
+                    self.tree[path] = read_buffer(stream)
+        epochs = {path.name: int(files[path] or -1) for path in files if path.name.endswith("Epoch")}
+        self.current = epochs.get("currentEpoch", self.last >> 32)
+        self.accepted = epochs.get("acceptedEpoch", self.last >> 32)
+        self.epoch = max(self.current, self.last >> 32)
+        is_readable = all(logs) and bool(self.snapshots or not logs)
+        self.can_start = is_readable and self.last >> 32 <= self.current <= self.accepted
+
+
+def list_disk_files(home):
+    return [*home.glob("data*/version-2/*"), *home.glob("version-2/*")]
+
+
+def load_disks(hosts):
+    return {int(home.name[1:]): Image(list_disk_files(home)) for home in sorted(hosts.iterdir())}
+
+
+def load_copies(hosts):
+    """Yield the folders that were set aside, and moved logs with the rest of their disk."""
+    for home in sorted(hosts.iterdir()):
+        for name in sorted({path.name for path in home.glob("data*/version-2.*") if ".new" not in path.name}):
+            yield Image(home.glob(f"data*/{name}/*"))
+        if moved := list(home.glob("backup/version-2/*")):
+            yield Image(moved + list_disk_files(home))
