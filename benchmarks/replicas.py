@@ -122,6 +122,8 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.znodes % LEAVES_PER_PARENT or not 100 <= arguments.transactions <= arguments.znodes - 2:
         parser.error("--znodes must be a multiple of 1000, and --transactions from 100 to 2 less than that")
+    # pip compiles what it installs, but an editable installation would otherwise compile at every start.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     with tempfile.TemporaryDirectory() as name:
         recording = arguments.recording or Path(name, "recording")
         if not arguments.recording:

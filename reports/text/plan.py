@@ -77,7 +77,8 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
 def _summarize_change(step: Step, servers: str) -> str:
     operations = step.operations
     if step.kind is StepKind.TRUNCATE:
-        return f"on {servers}, cut off the torn last record"
+        is_copy = any(each.is_partial for each in operations)
+        return f"on {servers}, cut off {'the records that are repeated or torn' if is_copy else 'the torn last record'}"
     if step.kind is StepKind.MOVE_FILES:
         parts = {
             "move the faulty files out of version-2": any(each.files for each in operations),

@@ -6,7 +6,6 @@ import posixpath
 from shlex import join, quote
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
@@ -14,6 +13,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.plan import Operation, Step
 
+ACCEPTED_EPOCH = "acceptedEpoch"
 # The script that replaces a disk. Its arguments are the dataDir and any dataLogDir. One script does it all,
 # because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
 _VERIFY = (
@@ -62,12 +62,11 @@ def _format_moves(operation: Operation) -> str:
     if epoch := operation.accepted_epoch:
         names = tuple(name for name in names if name != ACCEPTED_EPOCH)
         commands.append(
-            f'f={quote(f"{operation.path}/{ACCEPTED_EPOCH}")}; (test "$(cat "$f")" -ge {epoch}) 2>/dev/null'
-            f' || {{ printf {epoch} >"$f.new" && chmod 644 "$f.new" && mv "$f.new" "$f"; }}'
+            f'(test "$(cat {ACCEPTED_EPOCH})" -ge {epoch}) 2>/dev/null'
+            f" || {{ printf {epoch} >e.new && chmod 644 e.new && mv e.new {ACCEPTED_EPOCH}; }}"
         )
-    paths = (quote(f"{operation.path}/{name}") for name in names)
-    commands += (f"test ! -e {path} || mv {path} {quote(operation.target or '')}" for path in paths)
-    return " && ".join(f"({each})" for each in commands) if commands[1:] else commands[0]
+    commands += (f"test ! -e {name} || mv {name} .." for name in map(quote, names))
+    return " && ".join(f"(cd {quote(operation.path)} || exit; {each})" for each in commands)
 
 
 def _format_replacement(renames: Sequence[Operation]) -> str:

@@ -39,7 +39,7 @@ def describe_divergence(comparison: ReplicaComparison | None, reports: ServerRep
             verb = "differs" if len(odd) == 1 else "differ"
             return f"{format_servers(odd)} {verb} from {format_servers(comparison.agreeing_servers)} {extent}"
         return f"{format_servers([replica.server for replica in comparison.replicas])} differ {extent}"
-    if comparison and comparison.digest_mismatches:
+    if comparison and comparison.digest_mismatches and not comparison.unconfirmed_servers:
         servers = [mismatch.server for mismatch in comparison.digest_mismatches]
         return f"the data tree of {format_servers(servers)} does not match its digest"
     if reports and (conflicting := reports.conflicting):

@@ -48,6 +48,10 @@ _DOUBTS = {
         "{servers} would exit because of misplaced files (see {detail})",
         "make sure that log.* is only in dataLogDir/version-2 and snapshot.* only in dataDir/version-2, and copy again",
     ),
+    DoubtKind.DUPLICATE_LOG: (
+        "ZooKeeper may replay {detail} in place of another log with that zxid",
+        "move the original of that file out of its version-2, keep it, and copy again",
+    ),
     DoubtKind.ORACLE: ("the ensemble sets oraclePath, which is not modeled", ""),
     DoubtKind.UNMODELED_SETTING: (
         "{detail} changes the start of {servers}, which is not modeled",
@@ -64,7 +68,10 @@ _DOUBTS = {
     DoubtKind.NO_DATA: ("no data directory has a transaction", "supply each server's dataDir and dataLogDir"),
     DoubtKind.NO_QUORUM: ("there is no quorum without {servers}", f"let more servers start, or {_RESTORE}"),
     DoubtKind.UNFINISHED: ("{detail}", "run `zabcheck check restart` without a limit"),
-    DoubtKind.UNKNOWN_VOTERS: ("no zoo.cfg shows that the only voters are {servers}", "supply the zoo.cfg"),
+    DoubtKind.UNKNOWN_VOTERS: (
+        "no zoo.cfg shows that there is no voter besides {servers}",
+        "supply the zoo.cfg",
+    ),
     DoubtKind.CANNOT_START: ("{servers} cannot start", _RESTORE),
     DoubtKind.FAULTY_START: ("a start of {servers} would {faults}", _RESTORE),
     DoubtKind.UNKNOWN_OPERATION: (
@@ -155,7 +162,7 @@ def _fill_doubts(
             doubt.servers
         )
         return (_MISSING_LOGS if lacks_logs else _DOUBTS[doubt.kind])[part].format(
-            servers=format_servers(doubt.servers) if disks[1:] else "the server",
+            servers=format_servers(doubt.servers) if len(disks) != 1 else "the server",
             detail=doubt.detail,
             faults=describe_faults(reduce(or_, (disk.faults for disk in own), LoadFaults())),
             log_dirs=f" ({format_paths(log_dirs)})" * bool(log_dirs),
@@ -239,6 +246,8 @@ def list_disk_assumptions(
     yield "no server served during or after collection"
     if result.only_myid:
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
+    if result.has_unfinished_copy:
+        yield "the disk or backup from which the ignored folders *.new-z* were copied is supplied"
     if result.without_myid:
         yield f"the myid and the zoo.cfg of {format_servers(result.without_myid)} are in place"
     if result.has_leader_mismatch:

@@ -25,6 +25,7 @@ RUNS = {
     "check error": "check no-such-model",
     "check restart": "check restart --from lost-volume",
     "check restart choice": "check restart --from lost-volume --wipe 3",
+    "check restart copy": "check restart --from lost-volume --down 3",
     "check restart withheld": "check restart --from lost-volume --repair 3 --first 1,2",
     "check restart repaired": "check restart --from lost-volume --repair 3 --first 1,3",
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",

@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.diagnosis.recovery_plan import list_planned_repairs
+from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_planned_repairs
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
@@ -62,7 +62,10 @@ FILE_DOUBTS = (
     DoubtKind.UNREAD_FOLDER,
     DoubtKind.MISPLACED_FILES,
     DoubtKind.LATER_COPY,
+    DoubtKind.UNREAD_DATA,
+    DoubtKind.DUPLICATE_LOG,
     DoubtKind.UNFINISHED,
+    DoubtKind.REJECTED_PLAN,
 )
 
 
@@ -206,6 +209,8 @@ def add_advice(
     repairs = list_planned_repairs(plan.procedure, outcome.recoveries) if plan and plan.procedure else {}
     if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE:
         repairs = {advice.server or 0: advice}
+    elif plan and known.repair and lacks_only_config(plan):
+        repairs = {known.repair.server or 0: known.repair}
     recoveries = tuple(replace(each, advice=repairs.get(each.server)) for each in outcome.recoveries)
     if advice and advice.kind in HOLDS and outcome.status is Status.HEALTHY and not known.is_serving:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))

@@ -52,6 +52,10 @@ def shows_loss(outcome: Outcome) -> bool:
 
 
 def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:
+    if outcome.status is Status.DIVERGED and not (recording.ensemble or recording.is_standalone):
+        # There can be neither a plan nor a search, so the disks are not read again.
+        doubts = (Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters),)
+        return RecoveryPlan(RestartResult(), recording.members.release, doubts=doubts)
     from zabcheck.traces.restart import planner, problem, search  # noqa: PLC0415 - slow to import
 
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf(), trees=outcome.replicas)
@@ -61,6 +65,12 @@ def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:
 def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> RecoveryPlan:
     """Return a plan that has only the reason why the planner gave no result."""
     return RecoveryPlan(RestartResult(), recording.members.release, doubts=(Doubt(kind, detail=detail),))
+
+
+def lacks_only_config(plan: RecoveryPlan) -> bool:
+    """Return whether every start of the repaired disks keeps everything, but no zoo.cfg confirms the members."""
+    is_safe = not any(order.is_harmful or order.dropped for order in plan.restart.orders)
+    return is_safe and [each.kind for each in plan.restart.limitations] == [DoubtKind.UNKNOWN_VOTERS]
 
 
 def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -> dict[int, Advice]:

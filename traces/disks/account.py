@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.real_loads import RealBuild
     from zabcheck.traces.disks.replay_plan import Link
+    from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.history.disk import DiskState
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
@@ -68,6 +69,9 @@ class Disk:
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
     is_combined: bool = False  # whether the snapshot and the logs are from different disks
+    overlap: tuple[str, int] | None = (
+        None  # then, like `cut`, the log that must end where the other disk's begin
+    )
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)
@@ -109,8 +113,14 @@ class Disk:
 
     def build_tree(self, acl_table: AclTable | None = None) -> Mapping[str, bytes]:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
+        return self._rebuild(acl_table).tree.packed
+
+    def fails_digests(self) -> bool:
+        return self._rebuild(None).mismatch is not None
+
+    def _rebuild(self, acl_table: AclTable | None) -> RebuiltTree:
         segments = clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid)
-        return build_trees(TreeInput(self.snapshot, segments), acl_table=acl_table)[0].tree.packed
+        return build_trees(TreeInput(self.snapshot, segments), acl_table=acl_table)[0]
 
     def measure_longest_record(self) -> int:
         """Return the length in bytes of the longest record, which is the second half of its fingerprint."""

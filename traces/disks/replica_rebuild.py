@@ -86,6 +86,7 @@ class RebuiltTree:
     snapshot_start: int = 0
     verified_digests: int = 0
     has_matched_txn: bool = False
+    has_failed_txn: bool = False
     # Cleared by a later match: the tree was repaired, or the snapshot was fuzzy for longer than it shows.
     txn_mismatch: DigestMismatch | None = None
     # Cleared by a later match only if replay shows that the snapshot was fuzzy beyond the zxid of its digest.
@@ -116,6 +117,7 @@ class RebuiltTree:
                 self.snapshot_mismatch = None
         elif txn_digest is not None and self.txn_mismatch is None:
             self.txn_mismatch = self._build_mismatch(zxid, txn_digest, is_in_snapshot=False)
+            self.has_failed_txn = self.txn_mismatch is not None
             root_zxid = self.tree.root_write_zxid
             self.follows_root_write = root_zxid > 0 and zxid - root_zxid < MAX_OUTSTANDING
         if zxid == snapshot.digest_zxid and snapshot.digest is not None:

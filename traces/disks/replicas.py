@@ -364,6 +364,7 @@ class _Comparator:
             differences=diff.differences,
             odd_servers=diff.odd_servers,
             incomplete_servers=incomplete,
+            has_later_epoch=all(self._disks[server].has_left_epoch(zxid) for server in packed),
         )
 
     def _stays_within(self, history: History, tree: RebuiltTree) -> bool:
@@ -409,6 +410,7 @@ class _Comparator:
             has_discarded_write=rebuilt.snapshot_start in history and rebuilt.snapshot_end not in history,
             # A digest is a sum of CRC-32 values.
             had_more_than_leader=inherited is not None and inherited.actual - inherited.expected >= 1 << 32,
+            had_mismatch=rebuilt.has_failed_txn,
             verified_snapshot=Hex(rebuilt.snapshot_start)
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,

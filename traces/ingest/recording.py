@@ -126,6 +126,7 @@ class OpenRecording:
     )
     # From the headers of all event files.
     stored_tree_faults: frozenset[TreeFault] = frozenset()
+    has_unfinished_copy: bool = False  # see `name_unfinished`
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -423,6 +424,7 @@ def open_recording(
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=may_lack_files,
         layouts=layouts,
+        has_unfinished_copy=bool(unfinished),
         is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},

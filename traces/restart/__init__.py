@@ -8,7 +8,8 @@ collect its values, which are then grouped by the first quorum.
 `disks`      the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart
 `commits`    the ranges that may be committed
-`copies`     the folders that no server reads, and logs with another disk's snapshot
+`copies`     the folders that no server reads
+`combined`   the logs of one disk with the snapshot of another
 `epochs`     the epochs that were used or established
 `setup`      configurations and files that do not allow a search
 `doubts`     data that does not allow a search, or a pass

@@ -1,4 +1,4 @@
-"""Reads the copies of disks, and combines the logs of one disk with the snapshot of another."""
+"""Reads the copies of disks, and compares them with the disks."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.recovery import is_logged_since
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.restart.combined import combine
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
@@ -104,41 +104,3 @@ def _join_halves(folders: Mapping[str, Sequence[Source]]) -> Iterator[tuple[str,
         if one in left and other in left:
             yield one, [*left.pop(one), *left.pop(other)]
     yield from left.items()
-
-
-def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | None:
-    """Return a sound disk with the logs and epochs of ``holder``, and the first snapshot that those logs continue."""
-    logs = sort_by_zxid(holder.files, "log")
-    for base in bases:
-        if base.snapshot is None or base.recovery.damage or not _continues(holder, base):
-            continue
-        oldest = max((first for first, _ in logs if first <= base.covered_zxid), default=0)
-        files = [
-            base.snapshot,
-            *(log for first, log in logs if first >= oldest),
-            *(file for file in holder.files if file.basename in EPOCH_FILES),
-        ]
-        if (disk := reader.read_repaired(holder.server, files, DiskKind.COPIED)).is_sound:
-            return replace(disk, cut=disk.cut or holder.cut, is_combined=True)
-    return None
-
-
-def _continues(holder: Disk, base: Disk) -> bool:
-    """Return whether the logs of one disk have all transactions after the snapshot of another."""
-    zxid = base.covered_zxid
-    is_linked = any(
-        run.first - 1 <= zxid <= run.last if zxid else get_epoch(run.first) <= 1 == get_counter(run.first)
-        for run in holder.runs
-    )
-    # Two sound disks with different trees may have two histories, unless they share a record since the snapshot.
-    is_related = not holder.is_sound or any(
-        max(one.first, other.first, zxid) <= min(one.last, other.last)
-        for one, other in product(holder.runs, base.runs)
-    )
-    return (
-        is_linked
-        and is_related
-        and base.snapshot_end <= holder.last_zxid
-        and is_logged_since(holder.directory, base.snapshot_zxid)
-        and not any(compare_logs([base, holder]))
-    )

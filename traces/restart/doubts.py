@@ -9,6 +9,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
+from zabcheck.formats.zxids import make_zxid
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
@@ -51,8 +52,8 @@ class TreeComparer:
     def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
-        self._compare = cache(lambda files: compare_replicas(dict(files)))
-        self._results = {} if known is None or known.is_diverged else {self._list_names(found): known}
+        # By the ids and files of the disks.
+        self._results = {self._identify(self.number(found)): known} if known else {}
         # The snapshot of each disk that fails no digest but those that another tree may have computed.
         self._cleared: set[Source | None] = set()
 
@@ -88,19 +89,24 @@ class TreeComparer:
             file.name for disk in disks for file in disk.files if file.basename != ACCEPTED_EPOCH
         )
 
+    def _identify(self, numbered: Mapping[int, Disk]) -> frozenset[tuple[int, frozenset[str]]]:
+        return frozenset((sid, self._list_names([disk])) for sid, disk in numbered.items() if disk.files)
+
     def compare(self, disks: Iterable[Disk]) -> ReplicaComparison:
-        """Compare disks whose logs agree. Those without a transaction in their snapshot need one replay."""
+        """Compare disks whose logs agree."""
         numbered = self.number(disks)
-        names = self._list_names(numbered.values())
+        key, names = self._identify(numbered), self._list_names(numbered.values())
         for compared, result in self._results.items():
-            if names <= compared and not (result.is_diverged or _list_other_histories(result)):
+            is_part = names <= frozenset().union(*(files for _, files in compared))
+            if is_part and not (
+                result.difference_count or result.digest_mismatches or _list_other_histories(result)
+            ):
                 return result
-        files = {key: disk.files for key, disk in numbered.items() if disk.covered_zxid}
-        from_log = sorted(numbered.keys() - files.keys(), key=lambda key: (numbered[key].last_zxid, key))
-        files |= {key: numbered[key].files for key in from_log[-1:] if files}
-        self._results[names] = result = self._compare(
-            tuple((key, tuple(each)) for key, each in files.items())
-        )
+        if key not in self._results:
+            self._results[key] = compare_replicas(
+                {sid: numbered[sid].files for sid in _select_for_replay(numbered)}
+            )
+        result = self._results[key]
         mismatches = (
             each for each in result.digest_mismatches if numbered[each.server].snapshot not in self._cleared
         )
@@ -143,6 +149,15 @@ class TreeComparer:
                 if older.snapshot_end <= newer.last_zxid and not self._may_precede(older, newer):
                     detail = f"the znodes created up to {older.covered_or_logged_zxid:#x}"
                     yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted({older.server, newer.server})), detail)
+
+
+def _select_for_replay(disks: Mapping[int, Disk]) -> list[int]:
+    """Return the disks to compare. Of those with only an empty snapshot, one suffices if their epochs end alike."""
+    links = {(link.after, link.before) for disk in disks.values() for link in disk.links}
+    if len(dict(links)) < len(links):
+        return list(disks)
+    own = [sid for sid, disk in disks.items() if disk.covered_zxid]
+    return own and own + sorted(disks.keys() - own, key=lambda sid: (disks[sid].last_zxid, sid))[-1:]
 
 
 def _list_other_histories(trees: ReplicaComparison) -> tuple[int, ...]:
@@ -197,8 +212,9 @@ def _may_hide_commits(disk: Disk) -> bool:
     """Return whether the server may have logged transactions that its files do not show, besides a torn one."""
     disk = disk.repaired or disk
     directory = disk.directory
-    # Logs without a dataDir, as between the renames of a plan, hide no more than an empty disk.
-    if disk.runs and not (directory.snapshots or directory.epochs):
+    # Logs without a snapshot, as between the renames of a plan, hide nothing unless another file is ahead of them.
+    ends = (make_zxid(disk.current_epoch), *(each.event.zxid for each in directory.snapshots))
+    if disk.runs and not disk.snapshot and max(ends) <= disk.last_zxid:
         return any(log.damage and log.damage.fault not in ("empty", "blank") for log in directory.logs)
     is_unreadable = disk.recovery.lacks_transactions or not (disk.recovery.starts or disk.recovery.faults)
     return disk.kind is DiskKind.MISSING or disk.lacks_logs or is_unreadable

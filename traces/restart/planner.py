@@ -197,6 +197,7 @@ class _Planner:
         has_write = is_disk and any(
             each.has_discarded_write for each in trees.replicas if each.server == source.server
         )
+        has_write |= bool(choice.loss.revived and choice.loss.is_other_history) and source.fails_digests()
         lost = sum(each.count for each in choice.loss.ranges if each.may_be_committed)
         return (
             -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),

@@ -16,8 +16,10 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
+from zabcheck.traces.ingest.redaction import RedactedRecording
+from zabcheck.traces.restart.combined import combine
 from zabcheck.traces.restart.commits import may_be_committed
-from zabcheck.traces.restart.copies import Copies, combine, read_copies
+from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
@@ -84,6 +86,8 @@ class StoppedEnsemble:
         recording = replace(recording, members=adopt_release(recording.members, histories), notes=notes)
         self.reader = DiskReader(recording, histories, real_build)
         found = self.reader.read_all()
+        # The paths in a redacted comparison do not fit the files.
+        trees = None if trees and trees.differences and isinstance(recording, RedactedRecording) else trees
         self.trees, self.epochs = TreeComparer(found.values(), trees), Epochs(recording, histories)
         self.replicas = self.trees.compare(found.values())
         marked = self.trees.mark_incomplete(found.values(), what_if)
@@ -115,17 +119,19 @@ class StoppedEnsemble:
         sources = [disk for disk in disks if disk.is_sound]
         for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
             equals = [each for each in sources if each.last_zxid == disk.last_zxid]
-            # If it is unknown which tree is right, one that has other znodes is offered with the later logs too.
+            # If it is unknown which tree is right, the other one is offered with the later logs too.
             bases = (
                 base
                 for base in newest + spare * (not equals)
-                if base not in equals and all(self._has_other_znodes(base, each) for each in equals)
+                if base not in equals and all(self._may_be_better(base, each) for each in equals)
             )
             sources += filter(None, [combine(self.reader, disk, bases)])
         return sources
 
-    def _has_other_znodes(self, disk: Disk, kept: Disk) -> bool:
-        return self.are_rivals(kept, disk) and any(self.trees.list_other_znodes(kept, disk))
+    def _may_be_better(self, disk: Disk, kept: Disk) -> bool:
+        return self.are_rivals(kept, disk) and (
+            any(self.trees.list_other_znodes(kept, disk)) or kept.fails_digests()
+        )
 
     def are_rivals(self, one: Disk, other: Disk) -> bool:
         """Return whether two disks, each made of supplied files, have different data."""
@@ -172,6 +178,7 @@ class StoppedEnsemble:
             without_myid=tuple(
                 each.server for each in starting if self.found[each.server].kind is DiskKind.MISSING
             ),
+            has_unfinished_copy=self.recording.has_unfinished_copy,
             moved_logs=tuple(self.copies.completed) if has_copies else (),
             is_config_given=self.recording.is_config_given,
             build=self.reader.real_build.name if self.reader.real_build else None,

@@ -90,7 +90,7 @@ class Hosts:
 
     def _read(self, sid: int) -> Disk:
         found, folders, reader = self._ensemble.found[sid], self._find_folders(sid), self._ensemble.reader
-        files = []
+        files: list[Source] = []
         for path in {parent / DATA_FOLDER for parent in folders}:
             require(all(folders.locate(name) == path for name in self._folders[sid, path]), "misplace a file")
             files += self._folders[sid, path].values()

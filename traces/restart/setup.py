@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from itertools import combinations
+from itertools import combinations, pairwise
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -15,6 +15,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.ingest.config_files import is_same_address, read_config_files
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG
 from zabcheck.traces.membership.config_events import decode_configuration
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.results.recovery import StartFailure
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
@@ -72,6 +73,9 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
         }
         if values:
             yield Doubt(DoubtKind.UNMODELED_SETTING, tuple(values), f"{key}={values[min(values)]}")
+    for disk in disks:
+        if disk.is_sound and (name := _find_duplicate_log(disk)):
+            yield Doubt(DoubtKind.DUPLICATE_LOG, (disk.server,), name)
     for disk in (each for each in disks if each.is_as_found and each.server in recording.layouts):
         layout = recording.layouts[disk.server]
         if place := layout.unread or _find_ignored_file(recording, disk):
@@ -92,6 +96,15 @@ def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
             ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes))
         ):
             yield Doubt(DoubtKind.UNREAD_DATA, detail=str(path))
+
+
+def _find_duplicate_log(disk: Disk) -> str | None:
+    """Return the shorter of two logs with one zxid in their names. The directory's order decides which is replayed."""
+    ends = {run.source: run.last for run in disk.runs}
+    logs = sorted(
+        (zxid, ends.get(log, 0), -len(log.name), log.name) for zxid, log in sort_by_zxid(disk.files, "log")
+    )
+    return next((one[-1] for one, other in pairwise(logs) if one[0] == other[0]), None)
 
 
 def _find_ignored_file(recording: OpenRecording, disk: Disk) -> str | None:

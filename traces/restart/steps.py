@@ -129,10 +129,12 @@ class StepWriter:
         }
 
     def _truncate(self, sid: int, disk: Disk, folder: str) -> Iterator[Operation]:
-        if disk.cut:
-            name, size = disk.cut
+        for name, size in filter(None, (disk.overlap, disk.cut)):
             yield Operation(
-                sid, format_path(self._require_folders(sid).logs / folder / get_server_name(name)), size=size
+                sid,
+                format_path(self._require_folders(sid).logs / folder / get_server_name(name)),
+                size=size,
+                is_partial=bool(disk.overlap),
             )
 
     def _repair(self, sid: int, disk: Disk, folder: str, epoch: int) -> Iterator[Operation]:

@@ -51,7 +51,7 @@ class Operation:
     archive: str | None = None
     """For `StepKind.RESTORE`: the archive that is unpacked to `target`, on the machine that has it."""
     is_partial: bool = False
-    """For a copy: whether `path` may have data files that the server must not get."""
+    """For a copy or a truncation: whether `path` may have intact data that the server must not get."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Operation:
         target, archive = (each and convert(each) for each in (self.target, self.archive))

@@ -111,6 +111,7 @@ class DoubtKind(StrEnum):
     PENDING_RECONFIG = "pending reconfiguration"
     UNREAD_FOLDER = "unread folder"
     MISPLACED_FILES = "misplaced files"
+    DUPLICATE_LOG = "duplicate log"
     ORACLE = "oracle quorum"
     UNMODELED_SETTING = "unmodeled setting"
     MISSING_DIRECTORY = "missing directory"
@@ -171,6 +172,8 @@ class RestartResult:
     """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
     moved_logs: tuple[int, ...] = ()
     """The servers whose disks lack files, of which their copies are assumed to have all."""
+    has_unfinished_copy: bool = False
+    """Whether the recording has a folder that an earlier plan was filling."""
     without_myid: tuple[int, ...] = ()
     """The servers that start, although the recording has no directory of them."""
     has_leader_mismatch: bool = False

@@ -226,8 +226,8 @@ def main(job: Job) -> None:
             report = request_report(job.target / "after.txt", "validate", job.target / "after")
             trial.final_status = report["status"]
             # Another status may outrank a divergence.
-            trial.is_diverged = report["status"] == "diverged" or bool(
-                (report["replicas"] or {}).get("diverged")
+            trial.is_diverged = bool((report["replicas"] or {}).get("diverged")) or "diverged" in (
+                each["status"] for each in (report, *report["problems"])
             )
     finally:
         Cluster(job.scratch, [], servers=list(servers.values())).kill_all()

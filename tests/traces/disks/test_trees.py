@@ -170,7 +170,7 @@ CHANGES = {
 def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], damaged)
     outcome = validate(tmp_path)
-    assert outcome.replicas.incomplete_servers == outcome.advice.peers == damaged
+    assert outcome.replicas.incomplete_servers == outcome.plan.procedure.steps[1].servers == damaged
     assert check(tmp_path, transactions=0).plan.procedure.source == 1
 
 
@@ -194,3 +194,19 @@ def test_records_that_a_server_never_had_are_not_in_its_tree():
 def test_a_minority_with_the_last_copy_of_lost_writes_is_the_first_choice():
     plan = check(BUGS.with_name("operators") / "full-disk-then-crash.tar.gz", release="3.9.5").plan
     assert [choice.source for choice in plan.choices] == [2, 1]
+
+
+@pytest.mark.parametrize(("epoch", "status"), [(b"1", "diverged"), (b"2", "inconclusive")])
+def test_equal_trees_with_the_digests_of_a_replaced_leader(epoch, status, tmp_path):
+    leader = Leader()
+    zxids = create_nodes(leader, "/a", "/lost")
+    del leader.tree["/lost"]
+    later = create_nodes(leader, "/b")
+    for home in write_ensemble(
+        tmp_path, [Server(files={"acceptedEpoch": epoch, "currentEpoch": epoch})] * 3
+    ).iterdir():
+        leader.write_snapshot(home, zxids[-1])
+        leader.write_log(home, zxids + later)
+    result = check(tmp_path)
+    assert (validate(tmp_path).status, result.verdict) == (status, "incomplete")
+    assert result.plan.procedure.search.has_leader_mismatch

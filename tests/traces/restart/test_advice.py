@@ -161,12 +161,14 @@ def test_a_serving_ensemble_needs_no_search(ensembles, tmp_path):
     assert (outcome.is_serving, outcome.restart, outcome.advice) == (True, None, None)
 
 
-def test_without_a_directory_the_repair_states_its_premise(ensembles, tmp_path, capsys):
+def test_without_a_directory_no_server_is_started(ensembles, tmp_path, capsys):
     root = shutil.copytree(ensembles / "full-disk", tmp_path / "copy")
     shutil.rmtree(root / "s2")
     *_, document = run(root, capsys)
-    assert (document["action"]["kind"], document["action"]["start_order"]) == ("move_files_aside", [])
-    assert document["action"]["assumes"].startswith("no disk was lost")
+    assert (document["action"]["changes_server"], document["plan"]["doubts"][0]["kind"]) == (
+        False,
+        "missing directory",
+    )
 
 
 @pytest.mark.parametrize("name", ["outage-one-wiped", "outage-full-disk"])
@@ -174,7 +176,7 @@ def test_after_a_lost_disk_no_server_is_started_without_a_search(name, ensembles
     with mock.patch.object(explain, "build_plan", side_effect=StopSearch("time limit")):
         status, text, document = run(ensembles / name, capsys)
     assert (status, document["action"]["changes_server"]) == (4, False)
-    assert document["action"]["text"].startswith("back up all data directories")
+    assert document["action"]["text"].endswith("start no server yet")
     assert "the diagnosis is incomplete: time limit" in text
     assert not any(item["action"]["changes_server"] for item in document["disruptions"] if item["is_ongoing"])
 

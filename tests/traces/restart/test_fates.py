@@ -4,11 +4,14 @@ import shutil
 
 import pytest
 
+from tests.compatibility.plan_client import change_files
+from tests.real.diagnosis.disk import read_log
 from tests.traces.disks.test_only_copies import without, write_trees
 from tests.traces.replica_files import Leader
-from tests.traces.restart.ensembles import Server, encode_log, write_ensemble, zxids
+from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
+from zabcheck.reports.commands.plan import serialize_plan
 
 LATER = SOME + zxids(2, 2)
 TAIL = [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1)]
@@ -144,3 +147,35 @@ def test_data_that_was_not_read_withholds_the_plan(name, tmp_path):
     (write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1" / name).write_bytes(encode_log(zxids(1, 12, 10)))
     result = check(tmp_path)
     assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])
+
+
+def test_the_shorter_of_two_logs_with_one_zxid_must_be_moved_first(tmp_path):
+    server = Server(ALL, 1, files={"log.100000001.old": encode_log(SOME)})
+    result = check(write_ensemble(tmp_path, [Server(SOME, 1), Server(SOME, 1), server]))
+    [doubt] = result.plan.doubts
+    assert (result.verdict, doubt.kind, doubt.detail[-4:]) == ("incomplete", "duplicate log", ".old")
+
+
+def test_a_log_that_continues_after_a_discarded_record_is_the_last_choice(tmp_path):
+    first = create_nodes(leader := Leader(), "/a", "/discarded")
+    leader.start_epoch(first[0])
+    second = create_nodes(leader, "/b", "/c")
+    for sid in (1, 2, 3):
+        leader.write_snapshot(
+            home := write_ensemble(tmp_path, {sid: Server()}, format_config((1, 2, 3))) / f"s{sid}", 0
+        )
+        leader.write_log(home, first[: 1 + (sid == 3)])
+        leader.write_log(home, second[: 1 + (sid == 3)])
+    assert summarize_choices(check(tmp_path).plan) == [(1, 0), (0, 1)]
+
+
+def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):
+    purged = Server(ALL, 1, logged=ALL[2:], files={"snapshot.0": None})
+    folder = write_ensemble(
+        tmp_path, [Server(SOME, 1), Server(SOME, 1), purged], format_config((1, 2, 3)).replace("/data", ".")
+    )
+    homes = {sid: folder / f"s{sid}" for sid in (1, 2, 3)}
+    for step in serialize_plan(check(folder).plan)["steps"]:
+        change_files(step, homes)
+    logs = sorted(homes[3].glob("version-2/log.*"))
+    assert [record.zxid for log in logs for record in read_log(log.read_bytes())] == ALL

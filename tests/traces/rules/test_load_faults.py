@@ -249,7 +249,7 @@ def test_check_restart_judges_a_backup_and_refuses_an_unconfirmed_repair(tmp_pat
     result = check_restart(folder, release="3.9.5", down=2, restore={1: history.write(tmp_path / "backup")})
     assert (result.verdict, result.restart.disks[0].kind) == ("incomplete", DiskKind.FAULTY)
     steps = check_restart(folder, release="3.9.5").plan.procedure.steps[1:3]
-    assert [(step.kind, step.servers) for step in steps] == [("set aside", (2,)), ("copy", (2,))]
+    assert [(step.kind, step.servers) for step in steps] == [("copy", (2,)), ("set aside", (2,))]
     with pytest.raises(UsageError, match="--repair 2"):
         check_restart(folder, release="3.9.5", repair=2)
 

@@ -281,10 +281,14 @@ def test_a_repair_of_stopped_servers_is_part_of_a_plan(tmp_path):
     assert (list_moved_files(procedure), procedure.source) == ([(2, ("currentEpoch",))], None)
 
 
-def test_without_a_quorum_the_longest_history_is_repaired_and_copied(tmp_path):
+def test_without_a_quorum_the_longest_history_is_repaired_and_starts_first(tmp_path):
     longer = {"log.100000007": log_between(ONE + 7, ONE + 10), "log.10000000b": b""}
     procedure = plan_with_config(write_ensemble(tmp_path, EMPTY_LOG, longer))
-    assert (list_moved_files(procedure), procedure.source) == ([(2, ("log.10000000b",))], 2)
+    assert (list_moved_files(procedure), 2 in procedure.start_order[0]) == (
+        [(1, tuple(EMPTY_LOG)), (2, ("log.10000000b",))],
+        True,
+    )
+    assert len(procedure.start_order) == 2
 
 
 @pytest.mark.parametrize(
