@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str]:
     """Return the folder of each copy, by the disk that its restore would give."""
-    folders = {}
+    folders: dict[Disk, str] = {}
     for sid in sorted(found.keys() & reader.recording.layouts.keys()):
         halves = _join_halves(reader.recording.layouts[sid].copies)
         own = {reader.read_repaired(sid, files, DiskKind.RESTORED): folder for folder, files in halves}
@@ -99,7 +99,7 @@ def _join_halves(folders: Mapping[str, Sequence[Source]]) -> Iterator[tuple[str,
     logs = [name for name in folders if has_logs[name] == {True}]
     left = dict(folders)
     for one, other in sorted(
-        product(data, logs), key=lambda pair: -SequenceMatcher(None, *pair, autojunk=False).ratio()
+        product(data, logs), key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio()
     ):
         if one in left and other in left:
             yield one, [*left.pop(one), *left.pop(other)]

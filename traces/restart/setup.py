@@ -89,7 +89,7 @@ def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
     files = recording.files
     homes = {
         *files.myids.values(),
-        *(PurePosixPath(each).parent for folders in files.disks.values() for each in folders),
+        *(str(PurePosixPath(each).parent) for folders in files.disks.values() for each in folders),
     }
     for path in map(PurePosixPath, files.unrecognized):
         if RENAMED_PATTERN.search(path.name) or (
