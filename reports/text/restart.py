@@ -97,6 +97,10 @@ _DOUBTS = {
             "`zabcheck check restart` with --restore N=DIR for {servers}; to give them up, leave the copy out"
         ),
     ),
+    DoubtKind.LATER_PROBE: (
+        "a probe shows the commit {detail}, which no disk has",
+        "stop all servers and copy again, or find the transaction logs that have it",
+    ),
     DoubtKind.UNREAD_DATA: (
         "{detail} was not read, and may have later data",
         (

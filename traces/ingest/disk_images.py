@@ -78,9 +78,10 @@ class _Matcher:
         self._configs = [PurePosixPath(each) for each in files.settings.by_path]
         self._usable = usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
         with_data = [each for each in usable if self._kinds[each] != {LOG} or self._has_myid(each)]
-        unnamed = [each for each in usable if not (self._myid and self._is_log_dir(each, self._myid))]
-        self._data = self._choose(with_data or unnamed, self._rank_data_folder)
-        self._data_dir = next(map(_get_root, self._data), None)
+        # Beside a known dataDir, a folder with only logs cannot stand for it.
+        known = self._myid if usable and self._fit_data_dir(self._myid) else None
+        self._data = self._choose(with_data if with_data or known else usable, self._rank_data_folder)
+        self._data_dir = next(map(_get_root, self._data), known)
         named = [each for each in usable if each not in self._data and self._is_log_dir(each, self._data_dir)]
         self._logs = self._choose(named, lambda folder: (-len(folder.parts),))
         found = (any(map(self._has_myid, self._data)), self._fit_data_dir(self._data_dir), named)

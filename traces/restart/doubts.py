@@ -60,6 +60,10 @@ class TreeComparer:
     def mark_incomplete(self, disks: Collection[Disk], what_if: WhatIf) -> dict[Disk, Disk]:
         """Return each disk with the damage that only the comparison shows, which later comparisons then respect."""
         trees, compared = self.compare(disks), self.number(disks)
+        if trees.difference_count and not trees.incomplete_servers:
+            # Without its snapshots, a disk's tree may lack what a SNAP delivered.
+            compared = self.number(disk for disk in disks if disk.snapshot)
+            trees = self.compare(compared.values())
         cleared = set(trees.cleared_servers)
         # The difference itself prevents a pass, unless a server stays down.
         if trees.difference_count and not what_if.down:

@@ -27,12 +27,12 @@ class Epochs:
         self._recording = recording
         files = recording.files.server_reports
         probes = filter(None, (read_server_reports({sid: [file]}) for sid in files for file in files[sid]))
-        self._served = {
-            get_epoch(report.zxid or 0)
-            for each in probes
-            for report in each.reports
-            if report.mode is not ServerMode.READ_ONLY
-        } | {
+        reports = (
+            report for each in probes for report in each.reports if report.mode is not ServerMode.READ_ONLY
+        )
+        zxids = {report.zxid or 0 for report in reports}
+        self.probed_commits = {*filter(get_counter, zxids)}
+        self._served = {*map(get_epoch, zxids)} | {
             period.epoch or 0
             for history in histories.values()
             for period in history.periods

@@ -54,13 +54,11 @@ def _decide(
         and disk not in holders
         and (disk.current_epoch > epoch or get_epoch(disk.covered_or_logged_zxid) > get_epoch(span.last))
     ]
-    is_established = epochs.is_established_after(epoch, witnesses)
-    is_on_quorum = members.is_quorum(
-        frozenset(disk.server for disk in holders if disk in ensemble.found.values())
-    )
-    if is_on_quorum and not is_established:
+    # A server that lacks the range within the holders' epoch has skipped it.
+    on_disks = frozenset(disk.server for disk in holders if disk in ensemble.found.values())
+    if members.is_quorum(on_disks) and all(disk.current_epoch <= epoch for disk in witnesses):
         return Fate.KEPT
-    is_committed = shows_commit(
+    is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(
         span.first, holders, members.quorums, upgrades_sessions=members.upgrades_sessions
     )
     if not witnesses:
@@ -70,8 +68,7 @@ def _decide(
         return Fate.KEPT if is_last or is_committed else Fate.CONTESTED
     if (
         is_committed
-        or members.is_quorum(frozenset(span.holders) | ensemble.copies.list_loggers(span.first))
-        or not is_established
+        or not epochs.is_established_after(epoch, witnesses)
         # Servers that share no transaction with the holders have probably begun with empty disks.
         or all(
             problem.histories[disk].isdisjoint(problem.histories[each])

@@ -12,7 +12,7 @@ from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
 from zabcheck.traces.restart.replay import Hosts, RejectedPlanError, require
 from zabcheck.traces.restart.search import select_ranges
 from zabcheck.traces.results.plan import StepKind
-from zabcheck.traces.results.restart import DoubtKind
+from zabcheck.traces.results.restart import MISSING_DATA_DOUBTS, DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -68,7 +68,7 @@ class _Check:
             "change a running server",
         )
         for doubt in result.limitations:
-            is_fallback = doubt.kind is DoubtKind.UNSEEN_COMMITS and self._loss.after is not None
+            is_fallback = doubt.kind in MISSING_DATA_DOUBTS and self._loss.after is not None
             is_named = is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
             require(is_named and self._plan.choices, f"leave the doubt '{doubt.kind}'")
         for disk in starting:

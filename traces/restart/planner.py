@@ -24,7 +24,7 @@ from zabcheck.traces.restart.losses import list_changed_paths
 from zabcheck.traces.restart.search import cache_searches, select_ranges
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
-from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
+from zabcheck.traces.results.restart import MISSING_DATA_DOUBTS, DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
@@ -103,7 +103,7 @@ class _Planner:
     def complete(self, plan: RecoveryPlan) -> RecoveryPlan:
         ensemble = self._ensemble
         doubts = tuple(each for each in self._doubts if not self._may_be_removed(each))
-        if any(each.kind is not DoubtKind.UNSEEN_COMMITS for each in doubts):
+        if any(each.kind not in MISSING_DATA_DOUBTS for each in doubts):
             return replace(plan, doubts=doubts)
         plan = replace(
             plan, ignored_copies=tuple(ensemble.copies.folders[each] for each in ensemble.copies.omitted)
@@ -130,7 +130,7 @@ class _Planner:
             choices[source]
             for source in sorted(choices, key=lambda each: self._rank_choice(each, choices[each]))
         ]
-        unseen = tuple(each for each in ranked[0].search.limitations if each.kind is DoubtKind.UNSEEN_COMMITS)
+        unseen = tuple(each for each in ranked[0].search.limitations if each.kind in MISSING_DATA_DOUBTS)
         folders = (ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         log_dirs = tuple(dict.fromkeys(format_path(each.logs) for each in folders if each))
         return replace(plan, choices=tuple(ranked), doubts=unseen, log_dirs=log_dirs)
@@ -147,7 +147,7 @@ class _Planner:
             for disk in self._ensemble.supplied
             if disk.lacks_logs or (source.kind is DiskKind.RESTORED and source.last_zxid >= disk.last_zxid)
         }
-        is_fallback = doubt.kind is DoubtKind.UNSEEN_COMMITS and replaceable.issuperset(doubt.servers)
+        is_fallback = doubt.kind in MISSING_DATA_DOUBTS and replaceable.issuperset(doubt.servers)
         return is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
 
     def _select_held(self, disk: Disk, *fates: Fate) -> set[Txn]:
@@ -197,7 +197,6 @@ class _Planner:
         has_write = is_disk and any(
             each.has_discarded_write for each in trees.replicas if each.server == source.server
         )
-        has_write |= bool(choice.loss.revived and choice.loss.is_other_history) and source.fails_digests()
         lost = sum(each.count for each in choice.loss.ranges if each.may_be_committed)
         return (
             -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),
@@ -309,7 +308,7 @@ class _Planner:
         others = (ensemble.trees.list_other_znodes(kept, each) for each in rivals)
         found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
         paths = list(dict.fromkeys(found))
-        lacks_logs = any(each.kind is DoubtKind.UNSEEN_COMMITS for each in result.limitations)
+        lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())

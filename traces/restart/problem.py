@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
@@ -40,6 +41,7 @@ from zabcheck.traces.rules.server_histories import read_histories
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.transaction import Txn
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.disks.real_loads import RealBuild
@@ -132,6 +134,12 @@ class StoppedEnsemble:
         return self.are_rivals(kept, disk) and (
             any(self.trees.list_other_znodes(kept, disk)) or kept.fails_digests()
         )
+
+    def has_other_proof(self, zxid: int, holders: Sequence[Disk], quorums: QuorumVerifier) -> bool:
+        """Return whether a probe, or the copies together with the holders, show the commit of a transaction."""
+        loggers = frozenset(disk.server for disk in holders) | self.copies.list_loggers(zxid)
+        probed = (each for each in self.epochs.probed_commits if get_epoch(each) == get_epoch(zxid))
+        return quorums.contains_quorum(loggers) or zxid <= max(probed, default=0)
 
     def are_rivals(self, one: Disk, other: Disk) -> bool:
         """Return whether two disks, each made of supplied files, have different data."""
@@ -252,6 +260,10 @@ class StoppedEnsemble:
                 Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
                 for copy in islice(rivals, 1)
             )
+        if (probed := max(self.epochs.probed_commits, default=0)) > max(
+            disk.last_zxid for disk in self.at_stake
+        ):
+            yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)
         found = self.found | copies.completed if has_copies else self.found
@@ -272,7 +284,7 @@ class _Abstraction:
     def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk], others: Sequence[Disk]) -> None:
         recording, found = ensemble.recording, ensemble.found
         self._members, self._found, self._disks = recording.members, found, disks
-        self._copies = ensemble.copies
+        self._ensemble = ensemble
         # The transactions on a disk that is wiped or restored are at stake too.
         copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values(), *others)))
         self._ranges = Ranges(copies)
@@ -310,9 +322,7 @@ class _Abstraction:
                     is_unrelated=is_unrelated,
                     upgrades_sessions=self._members.upgrades_sessions,
                 )
-                or quorums.contains_quorum(
-                    frozenset(disk.server for disk in holders) | self._copies.list_loggers(span.first)
-                )
+                or self._ensemble.has_other_proof(span.first, holders, quorums)
                 for quorums in self.former_quorums
             ),
             is_count_exact=span.is_exact,

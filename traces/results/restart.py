@@ -128,12 +128,17 @@ class DoubtKind(StrEnum):
     UNSEEN_COMMITS = "unseen commits"
     REPLACED_HISTORY = "replaced history"
     LATER_COPY = "later copy"
+    LATER_PROBE = "later probe"
     UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
     HARMFUL_ORDER = "harmful order"
     REJECTED_PLAN = "rejected plan"
+
+
+# With these, a plan is only a fallback, because files with later commits may exist.
+MISSING_DATA_DOUBTS = (DoubtKind.UNSEEN_COMMITS, DoubtKind.LATER_PROBE)
 
 
 @dataclass(frozen=True)

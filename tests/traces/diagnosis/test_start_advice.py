@@ -192,7 +192,8 @@ def test_line_ends_do_not_change_the_plan(end, copy):
 @pytest.mark.parametrize(
     ("old", "new"), [("dataDir", "datadir"), ("server.", "SERVER."), ("server.2", "Server.2")]
 )
-def test_a_recased_key_is_named(command, old, new, copy, capsys):
+def test_a_recased_key_is_named(command, old, new, copy, capsys, monkeypatch):
     edit_configs(root := copy("one-wiped"), old, new)
-    assert main([*command, str(root)]) == 3
+    monkeypatch.chdir(root.parent)  # a long path would be wrapped
+    assert main([*command, root.name]) == 3
     assert f"zoo.cfg: ZooKeeper does not read the key {new}" in " ".join(capsys.readouterr().out.split())

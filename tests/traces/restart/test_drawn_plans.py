@@ -15,7 +15,9 @@ TAIL = 0x100000002
 NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
 
 
-@pytest.mark.parametrize("seed", [pytest.param(n, marks=[pytest.mark.slow] * (n > 1)) for n in range(18)])
+@pytest.mark.parametrize(
+    "seed", [pytest.param(n, marks=[pytest.mark.slow] * (n > 1)) for n in (*range(14), 149, 184, 218, 221)]
+)
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
     trial = Trial(seed, tmp_path).run()
     assert not trial.faults, trial.events

@@ -67,7 +67,7 @@ def test_the_operator_chooses_if_a_point_is_open(servers, choices, tmp_path):
 
 def test_a_probe_shows_a_later_epoch_that_no_disk_has(tmp_path):
     folder = write_ensemble(tmp_path, TAIL)
-    probe = "# srvr at 2026-01-01 12:00:00 +0000\nZookeeper version: 3.8.0\nZxid: 0x400000002\nMode: leader\n"
+    probe = "# srvr at 2026-01-01 12:00:00 +0000\nZookeeper version: 3.8.0\nZxid: 0x400000000\nMode: leader\n"
     (folder / "s1/srvr-before.txt").write_text(probe)
     (folder / "s1/srvr.txt").write_text("# srvr at 2026-01-02 12:00:00 +0000\n# failed: Connection refused\n")
     plan = check(folder).plan
@@ -156,7 +156,7 @@ def test_the_shorter_of_two_logs_with_one_zxid_must_be_moved_first(tmp_path):
     assert (result.verdict, doubt.kind, doubt.detail[-4:]) == ("incomplete", "duplicate log", ".old")
 
 
-def test_a_log_that_continues_after_a_discarded_record_is_the_last_choice(tmp_path):
+def test_a_log_that_continues_after_a_discarded_record_is_not_the_only_choice(tmp_path):
     first = create_nodes(leader := Leader(), "/a", "/discarded")
     leader.start_epoch(first[0])
     second = create_nodes(leader, "/b", "/c")
@@ -166,7 +166,7 @@ def test_a_log_that_continues_after_a_discarded_record_is_the_last_choice(tmp_pa
         )
         leader.write_log(home, first[: 1 + (sid == 3)])
         leader.write_log(home, second[: 1 + (sid == 3)])
-    assert summarize_choices(check(tmp_path).plan) == [(1, 0), (0, 1)]
+    assert summarize_choices(check(tmp_path).plan) == [(0, 1), (1, 0)]
 
 
 def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):
@@ -179,3 +179,14 @@ def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):
         change_files(step, homes)
     logs = sorted(homes[3].glob("version-2/log.*"))
     assert [record.zxid for log in logs for record in read_log(log.read_bytes())] == ALL
+
+
+@pytest.mark.parametrize(
+    ("last", "verdict", "doubts"), [(ALL, "violated", []), (SOME, "incomplete", ["later probe"])]
+)
+def test_a_probe_shows_a_commit(last, verdict, doubts, tmp_path):
+    write_ensemble(tmp_path, [Server(SOME, 1), Server(SOME, 1), Server(last, 1)])
+    (tmp_path / "s1/srvr.txt").write_text("Zookeeper version: 3.8.0\nZxid: 0x100000009\nMode: follower\n")
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == (verdict, doubts)
+    assert [each.loss.after for each in result.plan.choices] == [SOME[-1]] * len(doubts)

@@ -149,7 +149,8 @@ class Ensemble:
             moved = {name: files.pop(name) for name in logs}
         elif damage == "empty log":
             files[f"log.{max(disk.last, disk.current << 32) + 1:x}"] = b""
-        elif damage == "torn log" and logs:
+        # A record that was torn before a later epoch began is not in the history of that epoch.
+        elif damage == "torn log" and logs and disk.last >> 32 == disk.current:
             files[logs[-1]] = files[logs[-1]].rstrip(b"\0")[: -random.randint(1, 30)] + bytes(
                 random.choice([0, 100])
             )
