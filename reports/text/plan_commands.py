@@ -21,7 +21,7 @@ _VERIFY = (
     ' for d; do [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide; done;'
     ' ! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null || no this server has run: get a new plan;'
     ' for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null'
-    ' | grep -E "  ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" | sort; echo; done'
+    ' | grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" | sort; echo; done'
     " | sha256sum | grep -q ^$sum || no wrong copy: copy again, or get a new plan; sync"
 )
 _SET_ASIDE = (

@@ -8,6 +8,7 @@ from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
 
+from tests.traces.restart.ensembles import Server, write_ensemble, zxids
 from zabcheck.cli.main import main
 from zabcheck.implementation.local.layout import free_ports
 
@@ -25,7 +26,7 @@ RUNS = {
     "check error": "check no-such-model",
     "check restart": "check restart --from lost-volume",
     "check restart choice": "check restart --from lost-volume --wipe 3",
-    "check restart copy": "check restart --from lost-volume --down 3",
+    "check restart contested": "check restart --from contested",
     "check restart withheld": "check restart --from lost-volume --repair 3 --first 1,2",
     "check restart repaired": "check restart --from lost-volume --repair 3 --first 1,3",
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",
@@ -132,6 +133,7 @@ def collect_flags():
 
 
 def collect_results():
+    write_ensemble(Path("contested"), [Server(zxids(1, 1), 2), Server(), Server(zxids(1, 2), 1)])
     for label, command in RUNS.items():
         path = Path(f"{label.replace(' ', '-')}.json")
         status, _ = run(f"{command.replace('PORT', str(free_ports(3)[0]))} --json {path}")

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import sys
 from array import array
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
 from zabcheck.formats.disk.transaction_log import read_without_torn_record
+from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch
 from zabcheck.traces.disks.directory_loads import open_directory
@@ -40,6 +42,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.log_index import LogRun
     from zabcheck.traces.readers.disks.replica_tree import AclTable
+    from zabcheck.traces.results.replicas import DigestMismatch
 
 
 FINGERPRINT_SIZE = 8
@@ -115,8 +118,16 @@ class Disk:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
         return self._rebuild(acl_table).tree.packed
 
-    def fails_digests(self) -> bool:
-        return self._rebuild(None).mismatch is not None
+    @cached_property
+    def mismatch(self) -> DigestMismatch | None:
+        """The digest that the tree of `build_tree` fails, if any."""
+        with suppress(UnreadableError):
+            return self._rebuild(None).mismatch
+        return None
+
+    @property
+    def ends_in_snapshot(self) -> bool:
+        return all(run.last < self.covered_zxid for run in self.runs) and bool(self.covered_zxid)
 
     def _rebuild(self, acl_table: AclTable | None) -> RebuiltTree:
         segments = clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid)

@@ -8,6 +8,7 @@ collect its values, which are then grouped by the first quorum.
 `disks`      the what-if options
 `ranges`     one model transaction for each range of zxids that no disk tells apart
 `commits`    the ranges that may be committed
+`gaps`       the disks that skip the end of an epoch
 `copies`     the folders that no server reads
 `combined`   the logs of one disk with the snapshot of another
 `epochs`     the epochs that were used or established

@@ -26,9 +26,11 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
     """Return a sound disk with the end and the epochs of ``holder``, and the first snapshot that leads to that end."""
     epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
     for base in bases:
-        if not base.snapshot or base.recovery.damage or base.snapshot_end > holder.last_zxid:
+        if not base.snapshot or base.recovery.damage:
             continue
         for zxid in _list_junctions(holder, base):
+            if zxid + 1 < (holder.recovery.resumes_at or 0) or (base.recovery.resumes_at or zxid + 1) <= zxid:
+                continue
             if not is_logged_since(holder.directory, zxid) or any(compare_logs([base, holder])):
                 continue
             earlier, overlap = _cut_logs(base, zxid) if zxid > base.snapshot_zxid else ([], None)

@@ -12,6 +12,7 @@ from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.restart.combined import combine
 from zabcheck.traces.restart.doubts import compare_logs
+from zabcheck.traces.restart.gaps import mark_gap
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
@@ -33,7 +34,7 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
         if parts and (whole := _put_back(reader, found[sid], parts)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
                 own[whole] = own.pop(part)
-        folders |= own
+        folders |= {mark_gap(copy, found.values()): folder for copy, folder in own.items()}
     return folders
 
 
@@ -46,7 +47,8 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
     if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
         return None
-    whole = combine(reader, pooled, sorted(ordered, key=lambda each: -each.snapshot_zxid))
+    bases = (each for each in ordered if each.snapshot_end <= pooled.last_zxid)
+    whole = combine(reader, pooled, sorted(bases, key=lambda each: -each.snapshot_zxid))
     return whole and replace(whole, kind=DiskKind.RESTORED)
 
 
@@ -58,7 +60,9 @@ class Copies:
         self._newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
         # The results of `_put_back`, unless a later transaction suggests that they are only an older backup.
         self.completed = {
-            copy.server: copy for copy in folders if copy.is_combined and copy.last_zxid >= self._newest
+            copy.server: copy
+            for copy in folders
+            if copy.is_combined and copy.is_sound and copy.last_zxid >= self._newest
         }
         self.needed: list[Disk] = []  # they are from the last epoch, or no sound disk has their end
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all

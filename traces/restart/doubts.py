@@ -9,7 +9,7 @@ from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
-from zabcheck.formats.zxids import make_zxid
+from zabcheck.formats.zxids import get_counter, make_zxid
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
@@ -195,6 +195,13 @@ def list_limitations(
         if (found[sid].files and _may_hide_commits(found[sid]))
         or (disk.kind is not DiskKind.COPIED and _may_hide_commits(disk))
     }
+    # Some server has logged what a SNAP delivers. A quorum whose snapshots are past all logs has lost its last logs.
+    logged = max((run.last for disk in found.values() for run in disk.runs), default=0)
+    past = frozenset(
+        sid for sid, disk in found.items() if disk.covered_zxid > logged and get_counter(disk.covered_zxid)
+    )
+    if recording.members.is_quorum(past):
+        hiding |= past
     complete = {sid for sid, disk in found.items() if disk.runs and disk.kind is not DiskKind.OLDER} - hiding
     newest = max(disk.last_zxid for disk in (*found.values(), *disks.values()))
     epoch = max((found[sid].current_epoch for sid in complete), default=0)

@@ -145,7 +145,9 @@ class _Planner:
         replaceable = {
             disk.server
             for disk in self._ensemble.supplied
-            if disk.lacks_logs or (source.kind is DiskKind.RESTORED and source.last_zxid >= disk.last_zxid)
+            if disk.lacks_logs
+            or disk.ends_in_snapshot
+            or (source.kind is DiskKind.RESTORED and source.last_zxid >= disk.last_zxid)
         }
         is_fallback = doubt.kind in MISSING_DATA_DOUBTS and replaceable.issuperset(doubt.servers)
         return is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
@@ -155,7 +157,10 @@ class _Planner:
 
     def _is_undisputed(self, source: Disk) -> bool:
         needed = {txn for txn, fate in self._fates.items() if fate is not Fate.DISCARDED}
-        return self._select_held(source, Fate.KEPT) == needed
+        return (
+            self._select_held(source, Fate.KEPT) == needed
+            and source.snapshot_end >= self._ensemble.unlogged_zxid
+        )
 
     def _list_sources(self) -> list[Disk]:
         """Return the sources, except for those that a better one includes. Of equals, prefer the likely leader."""
@@ -165,8 +170,9 @@ class _Planner:
                 -len(self._select_held(disk, Fate.KEPT)),
                 -len(self._select_held(disk, *UNDECIDED)),
                 not disk.runs,
+                disk.snapshot_end < self._ensemble.unlogged_zxid,
                 disk not in self._disks.values(),
-                (-disk.current_epoch, -disk.last_zxid, disk.snapshot_end <= disk.last_zxid),
+                (-disk.current_epoch, -disk.last_zxid),
                 disk.server in self._ensemble.down,
                 disk.kind is DiskKind.REPAIRED,
             )
@@ -308,7 +314,9 @@ class _Planner:
         others = (ensemble.trees.list_other_znodes(kept, each) for each in rivals)
         found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
         paths = list(dict.fromkeys(found))
-        lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
+        lacks_logs = kept.snapshot_end < ensemble.unlogged_zxid or any(
+            each.kind in MISSING_DATA_DOUBTS for each in result.limitations
+        )
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())

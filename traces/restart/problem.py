@@ -24,6 +24,7 @@ from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
+from zabcheck.traces.restart.gaps import mark_gap
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
 from zabcheck.traces.results.replicas import SkipReason
@@ -92,6 +93,10 @@ class StoppedEnsemble:
         trees = None if trees and trees.differences and isinstance(recording, RedactedRecording) else trees
         self.trees, self.epochs = TreeComparer(found.values(), trees), Epochs(recording, histories)
         self.replicas = self.trees.compare(found.values())
+        verified = () if self.replicas.is_diverged else self.replicas.verified_snapshots
+        found = {
+            sid: disk if sid in verified else mark_gap(disk, found.values()) for sid, disk in found.items()
+        }
         marked = self.trees.mark_incomplete(found.values(), what_if)
         self.found = {sid: marked[disk] for sid, disk in found.items()}
         folders = read_copies(self.reader, self.found)
@@ -111,6 +116,12 @@ class StoppedEnsemble:
         self.copies = Copies(folders, self.supplied, self.epochs)
         self.at_stake = [*self.supplied, *self.copies.needed]
         self.last_epoch = self.epochs.find_last_used([*self.supplied, *self.copies.folders])
+        self._last_zxid = max((disk.last_zxid for disk in self.at_stake), default=0)
+        end = max((disk.snapshot_end for disk in self.at_stake), default=0)
+        # The last write that entered a fuzzy snapshot, if no log has it, and no later epoch omits it.
+        self.unlogged_zxid = end * (
+            end > self._last_zxid and get_epoch(end) >= self.epochs.find_last_joined(self.at_stake)
+        )
 
     @cached_property
     def sources(self) -> list[Disk]:
@@ -125,15 +136,34 @@ class StoppedEnsemble:
             bases = (
                 base
                 for base in newest + spare * (not equals)
-                if base not in equals and all(self._may_be_better(base, each) for each in equals)
+                if base not in equals
+                and (
+                    base.snapshot_end <= disk.last_zxid
+                    or (base.snapshot_end, disk.last_zxid) == (self.unlogged_zxid, self._last_zxid)
+                )
+                and all(self._may_be_better(base, each) for each in equals)
             )
             sources += filter(None, [combine(self.reader, disk, bases)])
         return sources
 
     def _may_be_better(self, disk: Disk, kept: Disk) -> bool:
+        if kept.snapshot_end < disk.snapshot_end == self.unlogged_zxid:
+            return True
         return self.are_rivals(kept, disk) and (
-            any(self.trees.list_other_znodes(kept, disk)) or kept.fails_digests()
+            any(self.trees.list_other_znodes(kept, disk)) or kept.mismatch is not None
         )
+
+    def _list_filled(self) -> Iterator[tuple[int, Disk]]:
+        """Yield each server whose only damage is a gap, with a source that has the gap and all that follows it."""
+        for sid, disk in self.found.items():
+            directory = disk.directory
+            if disk.recovery.resumes_at and not any(log.damage for log in directory.logs):
+                end = max([disk.last_zxid, *(each.event.zxid for each in directory.snapshots)])
+                yield from (
+                    (sid, each)
+                    for each in self.sources
+                    if each.last_zxid >= end and each.current_epoch >= disk.current_epoch
+                )
 
     def has_other_proof(self, zxid: int, holders: Sequence[Disk], quorums: QuorumVerifier) -> bool:
         """Return whether a probe, or the copies together with the holders, show the commit of a transaction."""
@@ -260,13 +290,11 @@ class StoppedEnsemble:
                 Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
                 for copy in islice(rivals, 1)
             )
-        if (probed := max(self.epochs.probed_commits, default=0)) > max(
-            disk.last_zxid for disk in self.at_stake
-        ):
+        if (probed := max(self.epochs.probed_commits, default=0)) > self._last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)
-        found = self.found | copies.completed if has_copies else self.found
+        found = self.found | dict(self._list_filled()) | copies.completed if has_copies else self.found
         yield from list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)
         members = self.recording.list_members()
         unused = [

@@ -190,3 +190,36 @@ def test_a_probe_shows_a_commit(last, verdict, doubts, tmp_path):
     result = check(tmp_path)
     assert (result.verdict, [each.kind for each in result.plan.doubts]) == (verdict, doubts)
     assert [each.loss.after for each in result.plan.choices] == [SOME[-1]] * len(doubts)
+
+
+def write_parts(folder, leader, *disks):
+    """Write each disk from the zxid of its snapshot and the zxids of each of its logs."""
+    write_ensemble(folder, [Server()] * 3)
+    for sid, (snapshot, *logs) in enumerate(disks, 1):
+        leader.write_snapshot(folder / f"s{sid}", snapshot)
+        for each in logs:
+            leader.write_log(folder / f"s{sid}", each)
+    return folder
+
+
+def test_digests_show_a_gap_at_the_end_of_an_epoch(tmp_path):
+    first = create_nodes(leader := Leader(), "/a", "/b", "/c")
+    leader.start_epoch(first[-1])
+    second = create_nodes(leader, "/d", "/e")
+    skipping = (0, first[:1], second)
+    plan = check(write_parts(tmp_path / "one", leader, (0, first[:1]), (0, first, second[:1]), skipping)).plan
+    assert (plan.procedure.snapshot_source, plan.procedure.steps[-1].znode_count) == (2, 10)
+    result = check(write_parts(tmp_path / "all", leader, *[skipping] * 3))
+    assert (result.verdict, result.plan.procedure, result.plan.choices) == ("incomplete", None, ())
+
+
+def test_writes_that_only_a_fuzzy_snapshot_has_are_kept(tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, leader, (0, written[:2]), (0, written[:3]), (0, written[:3]))
+    leader.write_snapshot(tmp_path / "s1", written[0], leader.tree, end=written[-1])
+    assert check(tmp_path).plan.procedure.steps[-1].znode_count == 9
+
+
+def test_snapshots_past_all_logs_leave_only_a_fallback(tmp_path):
+    result = check(write_ensemble(tmp_path, [Server(ALL, 1, ALL[-1], SOME)] * 3))
+    assert (result.verdict, result.plan.choices[0].loss.after) == ("incomplete", ALL[-1])

@@ -1,0 +1,54 @@
+"""Finds the disks whose replay skips the end of an epoch, which their zxids alone do not show."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_counter, make_zxid
+from zabcheck.traces.event import Hex
+from zabcheck.traces.results.restart import DiskKind
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from zabcheck.traces.disks.account import Disk
+
+FIRST_ZXID = make_zxid(1) + 1
+
+
+def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
+    """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
+    own = disk.repaired or disk
+    for before, after in _list_epoch_changes(own) if own.is_sound else ():
+        if _is_gap(own, before, after, others):
+            reason = f"version-2: the transactions between {before:#x} and {after:#x} are in no log"
+            recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
+            kind = disk.kind if disk.repaired else DiskKind.INCOMPLETE
+            return replace(disk, kind=kind, reason=reason, recovery=recovery, repaired=None)
+    return disk
+
+
+def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
+    """Yield the first zxid of each epoch that the server replays, after the zxid that precedes it in that replay."""
+    before = disk.covered_zxid
+    for run in disk.runs:
+        if run.first > max(before, FIRST_ZXID) and get_counter(run.first) == 1:
+            yield before, run.first
+        before = max(before, run.last)
+
+
+def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bool:
+    finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
+    invalid = [each.zxid for each in finished if not each.valid and before < each.zxid < after]
+    links = (link for other in others for link in other.links if link.after == after)
+    has_more = any(before < link.before and get_counter(link.before) for link in links)
+    if invalid and has_more:
+        return True
+    if (mismatch := disk.mismatch) is None or mismatch.zxid != after:
+        return False
+    if invalid or has_more:
+        return True
+    # The leader may be at fault if it had fewer znodes, or if another disk has its tree.
+    peers = (other for other in others if other is not disk and other.is_sound and other.last_zxid >= after)
+    return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
