@@ -65,7 +65,10 @@ def _format_moves(operation: Operation) -> str:
             f'(test "$(cat {ACCEPTED_EPOCH})" -ge {epoch}) 2>/dev/null'
             f" || {{ printf {epoch} >e.new && chmod 644 e.new && mv e.new {ACCEPTED_EPOCH}; }}"
         )
-    commands += (f"test ! -e {name} || mv {name} .." for name in map(quote, names))
+    for name in names:
+        # A server that has started since may have written a new log or snapshot with this name.
+        is_done = "test ! -e $f" if name.endswith("Epoch") else 'test -e "../$f" && ! cmp -s "$f" "../$f"'
+        commands.append(f'f={quote(name)}; {is_done} || mv "$f" ..')
     return " && ".join(f"(cd {quote(operation.path)} || exit; {each})" for each in commands)
 
 

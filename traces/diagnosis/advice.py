@@ -16,6 +16,7 @@ from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_plan
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
+from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import DoubtKind
 from zabcheck.traces.results.status import (
     POSSIBLE_LOSSES,
@@ -143,6 +144,10 @@ def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) 
     # A server with a damaged file cannot simply be started.
     needs_repair = remedy and remedy.kind is AdviceKind.START_PEER
     faulty = {each.server for each in outcome.recoveries if each.faults and not each.is_only_at_risk}
+    if facts.is_serving and outcome.replicas:  # a DIFF would not fill a gap
+        faulty |= {
+            each.server for each in outcome.replicas.skipped if each.reason is SkipReason.INCOMPLETE_LOG
+        }
     if remedy and remedy.kind is AdviceKind.START_PEER and faulty.intersection(remedy.peers):
         remedy = None
     is_diverged = outcome.status is Status.DIVERGED

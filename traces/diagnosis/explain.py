@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
+from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice, would_start_server
 from zabcheck.traces.diagnosis.copies import add_lost_transactions
 from zabcheck.traces.diagnosis.pending_reconfig import find_pending_reconfig
@@ -148,8 +150,18 @@ def _is_serving(outcome: Outcome, recording: OpenRecording, validator: Validator
     unfit = find_unfit_servers(outcome, recording, validator.final_disks)
     has_data = any(disk.last_zxid for disk in validator.final_disks.values())
     lacks_quorum = has_data and not members.is_quorum(frozenset(members.voters) - unfit)
+    # So does an absent voter that would win the election. Without a probe, a copy may have later data too.
+    votes = {
+        sid: (disk.directory.epochs.get(CURRENT_EPOCH), disk.last_zxid)
+        for sid, disk in validator.final_disks.items()
+    }
+    epoch, zxid = votes.get(incident.leader or 0, (None, inf))
+    absent = [votes[sid] for sid in incident.missing_voters if sid in votes]
+    is_doubtful = any(
+        has_other_folders(recording) or (each[0] == epoch and each[1] > zxid) for each in absent
+    )
     return outcome.is_serving and not (
-        is_from_logs and (lacks_quorum or _has_empty_voter(recording, validator))
+        is_from_logs and (lacks_quorum or is_doubtful or _has_empty_voter(recording, validator))
     )
 
 

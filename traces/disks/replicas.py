@@ -309,7 +309,8 @@ class _Comparator:
             is_overfilled = plans[server].fills_gap(self._disks[server].logs) and any(
                 tree.mismatch and tree.mismatch.zxid == link.after for link in self._disks[server].links
             )
-            if not plans[server].deviates and self._may_lack_log_file(tree, verified):
+            may_lack_log = not plans[server].deviates and self._may_lack_log_file(tree, verified)
+            if may_lack_log and not any(_only_adds_znodes(tree, other) for other in trees.values()):
                 self._skipped[server] = SkipReason.INCOMPLETE_LOG
             elif is_overfilled:
                 self._skipped[server] = SkipReason.OTHER_HISTORY
@@ -415,6 +416,14 @@ class _Comparator:
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,
         )
+
+
+def _only_adds_znodes(tree: RebuiltTree, other: RebuiltTree) -> bool:
+    """Return whether znodes that the leader lacked explain a mismatch. A missed delete would show in their parent."""
+    excess = tree.mismatch.actual - tree.mismatch.expected if tree.mismatch and not other.mismatch else 0
+    return 0 < excess == tree.tree.digest - other.tree.digest and all(
+        tree.tree.packed.get(path) == node for path, node in other.tree.packed.items()
+    )
 
 
 def _read_current_epoch(files: Sequence[Source]) -> int:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.disks.recovery import is_logged_since
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.restart.doubts import compare_logs
@@ -40,6 +40,19 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
     return None
 
 
+def use_older_snapshot(reader: DiskReader, disk: Disk) -> Disk | None:
+    """Return the disk with an older snapshot, if that and its logs match the digests that its own tree fails."""
+    for zxid, snapshot in reversed(sort_by_zxid(disk.files, "snapshot")):
+        if zxid < disk.snapshot_zxid and is_logged_since(disk.directory, zxid):
+            files = [
+                each for each in disk.files if each is snapshot or not each.basename.startswith("snapshot.")
+            ]
+            older = reader.read_repaired(disk.server, files, DiskKind.COPIED)
+            if older.is_sound and not older.mismatch:
+                return replace(older, cut=older.cut or disk.cut, is_combined=True)
+    return None
+
+
 def _list_junctions(holder: Disk, base: Disk) -> Iterator[int]:
     """Yield the zxids from which the holder's logs may take over: that of the snapshot, or the start of a later log."""
     zxid = base.covered_zxid
@@ -52,6 +65,13 @@ def _list_junctions(holder: Disk, base: Disk) -> Iterator[int]:
         yield base.snapshot_zxid
     for run in reversed(holder.runs):
         first = max(run.first, zxid)
+        # A base that has joined an epoch, but logged nothing in it, has all that precedes it.
+        if (
+            base.is_whole
+            and base.last_zxid < run.first == make_zxid(base.current_epoch) + 1
+            and not run.index
+        ):
+            yield run.first
         if not run.index and any(
             max(first, each.first) <= min(run.last, each.last + (not holder.is_sound)) for each in base.runs
         ):

@@ -25,7 +25,8 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
             reason = f"version-2: the transactions between {before:#x} and {after:#x} are in no log"
             recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
             kind = disk.kind if disk.repaired else DiskKind.INCOMPLETE
-            return replace(disk, kind=kind, reason=reason, recovery=recovery, repaired=None)
+            links = [link for link in disk.links if link.after != after]
+            return replace(disk, kind=kind, links=links, reason=reason, recovery=recovery, repaired=None)
     return disk
 
 
@@ -41,14 +42,26 @@ def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
 def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bool:
     finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
     invalid = [each.zxid for each in finished if not each.valid and before < each.zxid < after]
-    links = (link for other in others for link in other.links if link.after == after)
-    has_more = any(before < link.before and get_counter(link.before) for link in links)
+    has_more = any(_ends_epoch_later(other, before, after) for other in others)
     if invalid and has_more:
         return True
     if (mismatch := disk.mismatch) is None or mismatch.zxid != after:
         return False
     if invalid or has_more:
         return True
-    # The leader may be at fault if it had fewer znodes, or if another disk has its tree.
-    peers = (other for other in others if other is not disk and other.is_sound and other.last_zxid >= after)
+    # The leader may be at fault if it had fewer znodes, or if another disk has its tree after the same records.
+    peers = (
+        other for other in others for link in other.links if link[:2] == (before, after) and other.is_sound
+    )
     return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
+
+
+def may_fill_gap(other: Disk, disk: Disk) -> bool:
+    """Return whether another disk has transactions that this one skips. Without digests, they may be discarded ones."""
+    return any(_ends_epoch_later(other, *change) for change in _list_epoch_changes(disk))
+
+
+def _ends_epoch_later(disk: Disk, before: int, after: int) -> bool:
+    return any(
+        link.after == after and link.before > before and get_counter(link.before) for link in disk.links
+    )

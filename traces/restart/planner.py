@@ -122,8 +122,6 @@ class _Planner:
         for source in () if ensemble.first else sources:
             if choice := next(self._list_procedures(source, is_choice=True), None):
                 choices[source] = choice
-            elif not choices:
-                break  # the remaining sources have less
         if not choices:
             return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
         ranked = [

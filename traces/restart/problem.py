@@ -18,13 +18,13 @@ from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.redaction import RedactedRecording
-from zabcheck.traces.restart.combined import combine
+from zabcheck.traces.restart.combined import combine, use_older_snapshot
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.gaps import mark_gap
+from zabcheck.traces.restart.gaps import mark_gap, may_fill_gap
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
 from zabcheck.traces.results.replicas import SkipReason
@@ -130,6 +130,9 @@ class StoppedEnsemble:
         newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid))
         spare = [copy for copy in self.copies.folders if not self.found[copy.server].recovery.damage]
         sources = [disk for disk in disks if disk.is_sound]
+        accused = {each.server for each in self.replicas.digest_mismatches if not each.may_be_leaders}
+        suspects = (disk for disk in sources if disk.server in accused and disk.mismatch)
+        sources += [*filter(None, (use_older_snapshot(self.reader, disk) for disk in suspects))]
         for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
             equals = [each for each in sources if each.last_zxid == disk.last_zxid]
             # If it is unknown which tree is right, the other one is offered with the later logs too.
@@ -147,7 +150,7 @@ class StoppedEnsemble:
         return sources
 
     def _may_be_better(self, disk: Disk, kept: Disk) -> bool:
-        if kept.snapshot_end < disk.snapshot_end == self.unlogged_zxid:
+        if kept.snapshot_end < disk.snapshot_end == self.unlogged_zxid or may_fill_gap(disk, kept):
             return True
         return self.are_rivals(kept, disk) and (
             any(self.trees.list_other_znodes(kept, disk)) or kept.mismatch is not None

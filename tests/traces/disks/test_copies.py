@@ -122,3 +122,15 @@ def test_a_renamed_folder_is_the_disk_unless_something_contradicts_that(
         check(shutil.make_archive(root, archive, root) if archive else root, transactions=0).verdict
         == verdict
     )
+
+
+def test_logs_that_end_with_a_leader_do_not_outweigh_a_later_copy(recorded, tmp_path):
+    root = shutil.copytree(
+        recorded / "set-aside-all", tmp_path / "r", ignore=shutil.ignore_patterns("srvr.txt")
+    )
+    outcome = validate(root)
+    assert (outcome.is_serving, outcome.status, outcome.advice.kind.name) == (
+        True,
+        "inconclusive",
+        "CHOOSE_DATA",
+    )

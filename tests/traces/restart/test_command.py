@@ -42,8 +42,8 @@ def test_the_report_fits_a_terminal(name, options, status, ensembles, capsys):
     actual, text = run(capsys, ensembles / name, *options)
     assert actual == status
     assert len(text.splitlines()) <= 24
-    # The command that replaces a disk is one line, so that it can be pasted.
-    assert max(len(row) for row in text.splitlines() if "sh -ec" not in row) <= 80
+    # A command is one line, so that it can be pasted.
+    assert max(len(row) for row in text.splitlines() if not row.lstrip().startswith(("sh ", "(cd "))) <= 80
 
 
 @pytest.mark.slow

@@ -223,3 +223,10 @@ def test_writes_that_only_a_fuzzy_snapshot_has_are_kept(tmp_path):
 def test_snapshots_past_all_logs_leave_only_a_fallback(tmp_path):
     result = check(write_ensemble(tmp_path, [Server(ALL, 1, ALL[-1], SOME)] * 3))
     assert (result.verdict, result.plan.choices[0].loss.after) == ("incomplete", ALL[-1])
+
+
+def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/lost", "/b", "/c")
+    write_parts(tmp_path, leader, (0, written))
+    leader.write_snapshot(tmp_path / "s1", written[2], without(leader.trees[written[2]], "/lost"))
+    assert [each.steps[-1].znode_count for each in check(tmp_path).plan.choices] == [9]

@@ -130,3 +130,14 @@ def test_a_copy_of_whole_folders_passes_despite_stray_files(name, homes):
         shutil.copytree(homes[3] / each["path"], homes[each["server"]] / each["target"])
     change_files(rename, homes)
     assert read_disk(homes[1]) == read_disk(homes[3], name)
+
+
+def test_a_repeated_repair_leaves_a_new_log_with_the_same_name(homes):
+    (log := homes[3] / LOGS / "version-2/log.200000004").touch()
+    repair = request_steps(homes[3].parent)[1]
+    for _ in range(2):
+        change_files(repair, homes)
+    assert not log.exists()
+    log.write_bytes(b"commits")
+    change_files(repair, homes)
+    assert log.read_bytes() == b"commits"
