@@ -82,6 +82,7 @@ _DOUBTS = {
         ),
     ),
     DoubtKind.DAMAGED_TREE: ("an earlier replay has damaged the tree of {servers}", _RESTORE),
+    DoubtKind.GAP: ("a start of {servers} would skip transactions", _RESTORE),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",
         "supply every dataDir and dataLogDir, or a backup of those files",
@@ -99,7 +100,10 @@ _DOUBTS = {
     ),
     DoubtKind.LATER_PROBE: (
         "a probe shows the commit {detail}, which no disk has",
-        "stop all servers and copy again, or find the transaction logs that have it",
+        (
+            "copy again, or find the transaction logs that have it; if a running server has it only in memory, "
+            "export its data before you stop it"
+        ),
     ),
     DoubtKind.UNREAD_DATA: (
         "{detail} was not read, and may have later data",

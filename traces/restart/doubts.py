@@ -89,8 +89,12 @@ class TreeComparer:
 
     @staticmethod
     def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
+        """Return the files that determine the trees. Disks that share files may still load different snapshots."""
         return frozenset(
-            file.name for disk in disks for file in disk.files if file.basename != ACCEPTED_EPOCH
+            f"{file.name} (loaded)" if file.basename == disk.snapshot_name else file.name
+            for disk in disks
+            for file in disk.files
+            if file.basename != ACCEPTED_EPOCH
         )
 
     def _identify(self, numbered: Mapping[int, Disk]) -> frozenset[tuple[int, frozenset[str]]]:
@@ -188,6 +192,10 @@ def list_limitations(
         sid for sid, disk in disks.items() if disk.recovery.damage and sid not in (*down, *faulty)
     ):
         yield Doubt(DoubtKind.DAMAGED_TREE, harmed)
+    if gaps := tuple(
+        sid for sid, disk in disks.items() if disk.recovery.resumes_at and sid not in (*down, *damaged)
+    ):
+        yield Doubt(DoubtKind.GAP, gaps)
     # A copy or a backup does not show what the disk that it replaces once had.
     hiding = {
         sid

@@ -22,7 +22,7 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     own = disk.repaired or disk
     for before, after in _list_epoch_changes(own) if own.is_sound else ():
         if _is_gap(own, before, after, others):
-            reason = f"version-2: the transactions between {before:#x} and {after:#x} are in no log"
+            reason = f"version-2: a log or a snapshot before {after:#x} is missing"
             recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
             kind = disk.kind if disk.repaired else DiskKind.INCOMPLETE
             links = [link for link in disk.links if link.after != after]
@@ -41,9 +41,19 @@ def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
 
 def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bool:
     finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
-    invalid = [each.zxid for each in finished if not each.valid and before < each.zxid < after]
+    invalid = [each.zxid for each in finished if not each.valid and disk.snapshot_zxid < each.zxid < after]
     has_more = any(_ends_epoch_later(other, before, after) for other in others)
-    if invalid and has_more:
+    ends = {
+        link.before
+        for other in others
+        if other.server != disk.server
+        for link in other.links
+        if link.after == after
+    }
+    if invalid and any(map(get_counter, ends - {before})):
+        return True
+    # Releases before 3.5.3 replay any log on an empty tree.
+    if not (before or disk.snapshot or 0 in ends) and any(other.covered_zxid or has_more for other in others):
         return True
     if (mismatch := disk.mismatch) is None or mismatch.zxid != after:
         return False

@@ -41,6 +41,7 @@ DISK_DOUBTS = (
     DoubtKind.CANNOT_START,
     DoubtKind.FAULTY_START,
     DoubtKind.DAMAGED_TREE,
+    DoubtKind.GAP,
     DoubtKind.NO_QUORUM,
     DoubtKind.UNMODELED_SETTING,
     DoubtKind.DIFFERENT_DATA,
@@ -230,7 +231,9 @@ class _Planner:
         different |= {sid for sid in others - unusable if self._ensemble.are_rivals(source, disks[sid])}
         # A choice sets aside what it gives up, and does not leave that to a TRUNC.
         groups = [unusable] * (not is_choice) + [unusable | different, unusable | others]
-        yield from [()] if self._ensemble.first else dict.fromkeys(tuple(sorted(each)) for each in groups)
+        yield from dict.fromkeys(
+            tuple(sorted(each)) for each in groups[: 1 if self._ensemble.first else None]
+        )
 
     def _list_procedures(self, source: Disk, *, is_choice: bool) -> Iterator[Procedure]:
         """Yield the procedures after which every server has the data of ``source``, the smallest change first."""

@@ -123,6 +123,7 @@ class DoubtKind(StrEnum):
     FAULTY_START = "faulty start"
     UNKNOWN_OPERATION = "unknown operation"
     DAMAGED_TREE = "damaged tree"
+    GAP = "gap"
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"
     UNSEEN_COMMITS = "unseen commits"

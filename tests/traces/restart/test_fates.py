@@ -230,3 +230,17 @@ def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
     write_parts(tmp_path, leader, (0, written))
     leader.write_snapshot(tmp_path / "s1", written[2], without(leader.trees[written[2]], "/lost"))
     assert [each.steps[-1].znode_count for each in check(tmp_path).plan.choices] == [9]
+
+
+@pytest.mark.parametrize(
+    "server",
+    [
+        Server(LATER, 2, logged=LATER[4:], files={"snapshot.0": None}),
+        Server(ALL + LATER[4:], 2, files={"snapshot.100000004": b""}),
+    ],
+    ids=["no snapshot", "the snapshot hid a discarded tail"],
+)
+def test_a_disk_without_the_snapshot_of_its_snap_is_replaced(server, tmp_path):
+    result = check(write_ensemble(tmp_path, [Server(LATER, 2), Server(LATER, 2), server]), release="3.4.14")
+    [procedure] = result.plan.choices or [result.plan.procedure]
+    assert (result.restart.doubts[0].kind, procedure.source, procedure.steps[1].servers) == ("gap", 1, (3,))
