@@ -156,7 +156,7 @@ def test_the_shorter_of_two_logs_with_one_zxid_must_be_moved_first(tmp_path):
     assert (result.verdict, doubt.kind, doubt.detail[-4:]) == ("incomplete", "duplicate log", ".old")
 
 
-def test_a_log_that_continues_after_a_discarded_record_is_not_the_only_choice(tmp_path):
+def test_a_log_that_continues_after_a_discarded_record_joins_a_sound_disk(tmp_path):
     first = create_nodes(leader := Leader(), "/a", "/discarded")
     leader.start_epoch(first[0])
     second = create_nodes(leader, "/b", "/c")
@@ -166,7 +166,8 @@ def test_a_log_that_continues_after_a_discarded_record_is_not_the_only_choice(tm
         )
         leader.write_log(home, first[: 1 + (sid == 3)])
         leader.write_log(home, second[: 1 + (sid == 3)])
-    assert summarize_choices(check(tmp_path).plan) == [(0, 1), (1, 0)]
+    [choice] = check(tmp_path).plan.choices
+    assert (choice.loss.paths, choice.steps[-1].znode_count) == (("/discarded",), 8)
 
 
 def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):

@@ -264,9 +264,12 @@ def list_repairs(folder):
     return [(each.kind, each.server, each.files, each.peers) for each in advice if each]
 
 
-def plan_with_config(folder):
+def plan_with_config(folder, repairs=()):
     """Return the procedure, which is withheld until a zoo.cfg shows the voters."""
-    assert (list_repairs(folder), validate(folder, release="3.8.0").advice.plan.procedure) == ([], None)
+    assert (list_repairs(folder), validate(folder, release="3.8.0").advice.plan.procedure) == (
+        [*repairs],
+        None,
+    )
     (folder / "zoo.cfg").write_text(format_config((1, 2, 3)))
     return validate(folder, release="3.8.0").advice.plan.procedure
 
@@ -277,7 +280,8 @@ def list_moved_files(procedure):
 
 
 def test_a_repair_of_stopped_servers_is_part_of_a_plan(tmp_path):
-    procedure = plan_with_config(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]))
+    repair = (AdviceKind.MOVE_FILES_ASIDE, 2, ("currentEpoch",), (1, 3))
+    procedure = plan_with_config(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]), [repair])
     assert (list_moved_files(procedure), procedure.source) == ([(2, ("currentEpoch",))], None)
 
 
