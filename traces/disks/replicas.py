@@ -310,7 +310,9 @@ class _Comparator:
                 tree.mismatch and tree.mismatch.zxid == link.after for link in self._disks[server].links
             )
             may_lack_log = not plans[server].deviates and self._may_lack_log_file(tree, verified)
-            if may_lack_log and not any(_only_adds_znodes(tree, other) for other in trees.values()):
+            if may_lack_log and not any(
+                self._differs_by_lost_znodes(tree, other) for other in trees.values()
+            ):
                 self._skipped[server] = SkipReason.INCOMPLETE_LOG
             elif is_overfilled:
                 self._skipped[server] = SkipReason.OTHER_HISTORY
@@ -333,6 +335,19 @@ class _Comparator:
         return link.after not in verified_epoch_starts or any(
             other.after == link.after and other.before > replayed and get_counter(other.before)
             for other in self._list_links()
+        )
+
+    def _differs_by_lost_znodes(self, tree: RebuiltTree, other: RebuiltTree) -> bool:
+        """Return whether the znodes that one of two trees lacks explain a mismatch, instead of a missing log file."""
+        if (mismatch := tree.mismatch) is None or other.mismatch:
+            return False
+        excess = mismatch.actual - mismatch.expected
+        # A missing file of creates leaves a smaller tree too, but hardly on both disks.
+        if excess < 0 and self._epoch_links[get_epoch(mismatch.zxid)] not in self._disks[other.server].links:
+            return False
+        smaller, larger = sorted((tree.tree.packed, other.tree.packed), key=len)
+        return excess == tree.tree.digest - other.tree.digest and all(
+            larger.get(path) == node for path, node in smaller.items()
         )
 
     def _compare_group(self, zxid: int, trees: Sequence[RebuiltTree]) -> ReplicaComparison:
@@ -416,14 +431,6 @@ class _Comparator:
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,
         )
-
-
-def _only_adds_znodes(tree: RebuiltTree, other: RebuiltTree) -> bool:
-    """Return whether znodes that the leader lacked explain a mismatch. A missed delete would show in their parent."""
-    excess = tree.mismatch.actual - tree.mismatch.expected if tree.mismatch and not other.mismatch else 0
-    return 0 < excess == tree.tree.digest - other.tree.digest and all(
-        tree.tree.packed.get(path) == node for path, node in other.tree.packed.items()
-    )
 
 
 def _read_current_epoch(files: Sequence[Source]) -> int:

@@ -8,6 +8,7 @@ with such files takes its place. That is a doubt if anything suggests that the s
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from difflib import SequenceMatcher
 from enum import Enum, auto
 from itertools import chain, product
 from pathlib import PurePosixPath
@@ -39,6 +40,26 @@ class DiskLayout:
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
     assumed: str | None = None
     set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk
+
+    def join_copies(self) -> dict[str, Sequence[Source]]:
+        """Return the copies. A folder with only logs joins the one with only snapshots whose path is most similar."""
+        kinds = {
+            name: {file.basename.partition(".")[0] for file in files} & {LOG, SNAPSHOT}
+            for name, files in self.copies.items()
+        }
+        halves = ([name for name in kinds if kinds[name] == {kind}] for kind in (SNAPSHOT, LOG))
+        joined, used = dict(self.copies), set[str]()
+        for data, logs in sorted(
+            product(*halves),
+            key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio(),
+        ):
+            if used.isdisjoint((data, logs)):
+                joined[data] = [
+                    *joined[data],
+                    *(file for file in joined.pop(logs) if file.basename not in EPOCH_FILES),
+                ]
+                used |= {data, logs}
+        return joined
 
 
 def find_layouts(

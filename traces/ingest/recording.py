@@ -297,7 +297,7 @@ class OpenRecording:
         detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
         streams: list[Iterator[Base]] = []
         for sid, layout in self.layouts.items():
-            for number, (name, files) in enumerate({"": layout.files, **layout.copies}.items()):
+            for number, (name, files) in enumerate({"": layout.files, **layout.join_copies()}.items()):
                 # A repair sets wrong epoch files aside, so they are no evidence of a server's fault.
                 sources = [
                     each for each in files if name not in layout.set_aside or each.basename not in EPOCH_FILES

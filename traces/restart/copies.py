@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from difflib import SequenceMatcher
-from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
@@ -17,9 +15,8 @@ from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
 
-    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.restart.epochs import Epochs
 
@@ -28,8 +25,8 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
     """Return the folder of each copy, by the disk that its restore would give."""
     folders: dict[Disk, str] = {}
     for sid in sorted(found.keys() & reader.recording.layouts.keys()):
-        halves = _join_halves(reader.recording.layouts[sid].copies)
-        own = {reader.read_repaired(sid, files, DiskKind.RESTORED): folder for folder, files in halves}
+        copies = reader.recording.layouts[sid].join_copies().items()
+        own = {reader.read_repaired(sid, files, DiskKind.RESTORED): folder for folder, files in copies}
         parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
         if parts and (whole := _put_back(reader, found[sid], parts)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
@@ -94,17 +91,3 @@ class Copies:
         else:
             self.needed.append(copy)
             self.ahead += [copy] * (not holders)
-
-
-def _join_halves(folders: Mapping[str, Sequence[Source]]) -> Iterator[tuple[str, Sequence[Source]]]:
-    """Yield the files of each copy. A folder with only logs joins the one without logs whose path is most similar."""
-    has_logs = {name: {file.basename.startswith("log.") for file in files} for name, files in folders.items()}
-    data = [name for name in folders if has_logs[name] == {False} and sort_by_zxid(folders[name], "snapshot")]
-    logs = [name for name in folders if has_logs[name] == {True}]
-    left = dict(folders)
-    for one, other in sorted(
-        product(data, logs), key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio()
-    ):
-        if one in left and other in left:
-            yield one, [*left.pop(one), *left.pop(other)]
-    yield from left.items()

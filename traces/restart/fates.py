@@ -81,5 +81,8 @@ def _decide(
         return Fate.CONTESTED
     voters = (ensemble.found[sid] for sid in members.voters)
     has_lost_disk = any(not disk.is_whole and disk.kind is not DiskKind.MISSING for disk in voters)
+    has_lost_disk |= any(
+        copy.current_epoch > ensemble.found[copy.server].current_epoch for copy in ensemble.copies.folders
+    )
     is_witness_kept = any(ensemble.disks[disk.server].current_epoch > epoch for disk in witnesses)
     return Fate.DISCARDED if is_witness_kept and not has_lost_disk else Fate.PROBABLY_DISCARDED

@@ -40,7 +40,11 @@ def read_log(content: bytes) -> Iterator[Record]:
         checksum, length = FRAME.unpack_from(content, offset)
         offset += FRAME.size
         record = content[offset : offset + length]
-        if length < TXN_HEADER.size or zlib.adler32(record) != checksum:
+        if (
+            length < TXN_HEADER.size
+            or zlib.adler32(record) != checksum
+            or not content.startswith(b"B", offset + length)
+        ):
             return
         offset += length + 1  # one byte ends each record
         yield Record(*TXN_HEADER.unpack_from(record), record[TXN_HEADER.size :], offset)

@@ -134,3 +134,11 @@ def test_logs_that_end_with_a_leader_do_not_outweigh_a_later_copy(recorded, tmp_
         "inconclusive",
         "CHOOSE_DATA",
     )
+
+
+def test_the_snapshot_in_one_half_of_a_copy_explains_a_gap_in_the_other(tmp_path):
+    root = write_hosts(tmp_path / "r", Server(ALL, 1))
+    other = write_hosts(tmp_path / "other", Server(ALL, 1, ALL[5], SOME + ALL[6:]))
+    for name in ("data", "txn"):
+        shutil.copytree(other / f"zk2/{name}/version-2", root / f"zk2/{name}/version-2.old1")
+    assert validate(root).status == "healthy"

@@ -17,7 +17,10 @@ NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
 
 @pytest.mark.parametrize(
     "seed",
-    [pytest.param(n, marks=[pytest.mark.slow] * (n > 1)) for n in (*range(14), 149, 184, 218, 221, 411)],
+    [
+        pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
+        for n in (*range(14), 149, 184, 218, 221, 411, 10052, 10272)
+    ],
 )
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
     trial = Trial(seed, tmp_path).run()

@@ -14,6 +14,7 @@ from tests.traces.restart.ensembles import format_config
 from tests.traces.zookeeper_files import compress_with_snappy, log, payload, record, snapshot, text, vector
 from zabcheck import validate
 from zabcheck.cli.main import main
+from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.recovery import StartFailure
 from zabcheck.traces.results.status import Status
 
