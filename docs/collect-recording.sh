@@ -70,7 +70,7 @@ done'
 # Arguments: dataDir and dataLogDir. Prints the folders that were set aside, but no unfinished copy of a recovery plan.
 SIBLINGS='
 for folder in "$1"/version-2?* "$2"/version-2?*; do
-    case ${folder##*/} in version-2.new-*) ;; *) [ ! -d "$folder" ] || printf "%s\n" "$folder" ;; esac
+    case ${folder##*/} in version-2.new-z*) ;; *) [ ! -d "$folder" ] || printf "%s\n" "$folder" ;; esac
 done'
 
 # Arguments: a file, and "optional" if it need not exist. Prints the file, then in 20 columns the size that it had before.

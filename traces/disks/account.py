@@ -26,7 +26,7 @@ from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots
 from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.readers.supervision import report_progress
-from zabcheck.traces.results.recovery import Recovery, StartFailure
+from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 from zabcheck.traces.track import Track
 
@@ -113,6 +113,10 @@ class Disk:
     @property
     def snapshot(self) -> Source | None:
         return next((file for file in self.files if file.basename == self.snapshot_name), None)
+
+    def add_damage(self, lost: LoadFaults) -> Disk:
+        recovery = replace(self.recovery, damage=self.recovery.damage | lost)
+        return replace(self, recovery=recovery, repaired=self.repaired and self.repaired.add_damage(lost))
 
     def build_tree(self, acl_table: AclTable | None = None) -> Mapping[str, bytes]:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""

@@ -4,25 +4,27 @@ The directories become the initial state of the preset ``restart``, whose size d
 running servers have settled, a step stores the leader and the harm in the model's ``outcome_field``. The engines
 collect its values, which are then grouped by the first quorum.
 
-===========  ==============================================================================
-`disks`      the what-if options
-`ranges`     one model transaction for each range of zxids that no disk tells apart
-`commits`    the ranges that may be committed
-`gaps`       the disks that skip the end of an epoch
-`copies`     the folders that no server reads
-`combined`   the logs of one disk with the snapshot of another
-`epochs`     the epochs that were used or established
-`setup`      configurations and files that do not allow a search
-`doubts`     data that does not allow a search, or a pass
-`problem`    the scope of the model ``restart``
-`search`     the start orders in its outcomes
-`fates`      what a plan must keep, and what must not return
-`planner`    the start order, repairs and copies that achieve this
-`steps`      those changes, with the servers' real paths
-`losses`     the znodes that they give up
-`replay`     the disks after the steps
-`last_check` whether those disks, in each permitted order, keep what they must
-===========  ==============================================================================
+=================  ==============================================================================
+`disks`            the what-if options
+`ranges`           one model transaction for each range of zxids that no disk tells apart
+`commits`          the ranges that may be committed
+`gaps`             the disks that skip the end of an epoch
+`copies`           the folders that no server reads
+`combined`         the logs of one disk with the snapshot of another
+`older_snapshots`  the znodes that a disk has lost since
+`sources`          the data that every server can get
+`epochs`           the epochs that were used or established
+`setup`            configurations and files that do not allow a search
+`doubts`           data that does not allow a search, or a pass
+`problem`          the scope of the model ``restart``
+`search`           the start orders in its outcomes
+`fates`            what a plan must keep, and what must not return
+`planner`          the start order, repairs and copies that achieve this
+`steps`            those changes, with the servers' real paths
+`losses`           the znodes that they give up
+`replay`           the disks after the steps
+`last_check`       whether those disks, in each permitted order, keep what they must
+=================  ==============================================================================
 
 May import `rules` and the layers below it, the model, and the checker.
 """

@@ -40,19 +40,6 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
     return None
 
 
-def use_older_snapshot(reader: DiskReader, disk: Disk) -> Disk | None:
-    """Return the disk with an older snapshot, if that and its logs match the digests that its own tree fails."""
-    for zxid, snapshot in reversed(sort_by_zxid(disk.files, "snapshot")):
-        if zxid < disk.snapshot_zxid and is_logged_since(disk.directory, zxid):
-            files = [
-                each for each in disk.files if each is snapshot or not each.basename.startswith("snapshot.")
-            ]
-            older = reader.read_repaired(disk.server, files, DiskKind.COPIED)
-            if older.is_sound and not older.mismatch:
-                return replace(older, cut=older.cut or disk.cut, is_combined=True)
-    return None
-
-
 def _list_junctions(holder: Disk, base: Disk) -> Iterator[int]:
     """Yield the zxids from which the holder's logs may take over: that of the snapshot, or the start of a later log."""
     zxid = base.covered_zxid

@@ -71,13 +71,12 @@ class TreeComparer:
             cleared = {each.server for each in trees.replicas} - accused
         self._cleared |= {disk.snapshot for key, disk in compared.items() if key in cleared}
         lost = LoadFaults(tuple(each.path for each in trees.differences))
-
-        def mark(disk: Disk) -> Disk:
-            recovery = replace(disk.recovery, damage=disk.recovery.damage | lost)
-            return replace(disk, recovery=recovery, repaired=disk.repaired and mark(disk.repaired))
-
         wrong = [disk for key, disk in compared.items() if key in trees.incomplete_servers]
-        return {disk: mark(disk) if disk in wrong else disk for disk in disks}
+        return {disk: disk.add_damage(lost) if disk in wrong else disk for disk in disks}
+
+    def clear(self, disk: Disk) -> None:
+        """Accept that a complete tree fails the digests of an incomplete leader."""
+        self._cleared.add(disk.snapshot)
 
     @classmethod
     def number(cls, disks: Iterable[Disk]) -> dict[int, Disk]:

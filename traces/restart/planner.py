@@ -229,8 +229,12 @@ class _Planner:
         different = {sid for sid, disk in disks.items() if summarize(disk) != summarize(source)}
         others = {sid for sid, disk in disks.items() if disk is not source}
         different |= {sid for sid in others - unusable if self._ensemble.are_rivals(source, disks[sid])}
-        # A choice sets aside what it gives up, and does not leave that to a TRUNC.
-        groups = [unusable] * (not is_choice) + [unusable | different, unusable | others]
+        # A choice sets aside what it gives up, and does not leave that to a TRUNC. A combination first goes to
+        # another server, since its own would have the only copy set aside between two renames.
+        groups = [unusable] * (not (is_choice or source.is_combined)) + [
+            unusable | different,
+            unusable | others,
+        ]
         yield from dict.fromkeys(
             tuple(sorted(each)) for each in groups[: 1 if self._ensemble.first else None]
         )

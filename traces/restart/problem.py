@@ -18,15 +18,16 @@ from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.redaction import RedactedRecording
-from zabcheck.traces.restart.combined import combine, use_older_snapshot
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.gaps import mark_gap, may_fill_gap
+from zabcheck.traces.restart.gaps import mark_gap
+from zabcheck.traces.restart.older_snapshots import find_lost_znodes
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
+from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
     UNABLE_KINDS,
@@ -58,9 +59,8 @@ class RestartProblem:
     bounds: Mapping[str, Any]  # fields of `RestartScope`
     disks: Mapping[int, Disk]
     ranges: Mapping[Txn, ZxidRange]
-    histories: Mapping[
-        Disk, frozenset[Txn]
-    ]  # the `ranges` on each of the `disks`, and on those of the ensemble
+    # The `ranges` on each of the `disks`, and on those of the ensemble.
+    histories: Mapping[Disk, frozenset[Txn]]
 
     @property
     def can_search(self) -> bool:
@@ -105,6 +105,14 @@ class StoppedEnsemble:
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
+        self.older: list[Disk] = []  # the damaged disks, each with a snapshot from before its damage
+        confirmed = self.replicas.agreeing_servers
+        self.found |= {
+            sid: self._check_own_history(disk) for sid, disk in self.found.items() if sid not in confirmed
+        }
+        folders = {
+            self._check_own_history(copy) if copy in needed else copy: name for copy, name in folders.items()
+        }
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)
@@ -116,45 +124,27 @@ class StoppedEnsemble:
         self.copies = Copies(folders, self.supplied, self.epochs)
         self.at_stake = [*self.supplied, *self.copies.needed]
         self.last_epoch = self.epochs.find_last_used([*self.supplied, *self.copies.folders])
-        self._last_zxid = max((disk.last_zxid for disk in self.at_stake), default=0)
+        self.last_zxid = max((disk.last_zxid for disk in self.at_stake), default=0)
         end = max((disk.snapshot_end for disk in self.at_stake), default=0)
         # The last write that entered a fuzzy snapshot, if no log has it, and no later epoch omits it.
         self.unlogged_zxid = end * (
-            end > self._last_zxid and get_epoch(end) >= self.epochs.find_last_joined(self.at_stake)
+            end > self.last_zxid and get_epoch(end) >= self.epochs.find_last_joined(self.at_stake)
         )
 
     @cached_property
     def sources(self) -> list[Disk]:
-        """The sound disks and copies, and sound snapshots with the logs whose end only another tree has."""
-        disks = [disk for disk in (*self.repaired.values(), *self.copies.needed) if disk.last_zxid]
-        newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid))
-        spare = [copy for copy in self.copies.folders if not self.found[copy.server].recovery.damage]
-        sources = [disk for disk in disks if disk.is_sound]
-        accused = {each.server for each in self.replicas.digest_mismatches if not each.may_be_leaders}
-        suspects = (disk for disk in sources if disk.server in accused and disk.mismatch)
-        sources += [*filter(None, (use_older_snapshot(self.reader, disk) for disk in suspects))]
-        for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
-            equals = [each for each in sources if each.last_zxid == disk.last_zxid]
-            # If it is unknown which tree is right, the other one is offered with the later logs too.
-            bases = (
-                base
-                for base in newest + spare * (not equals)
-                if base not in equals
-                and (
-                    base.snapshot_end <= disk.last_zxid
-                    or (base.snapshot_end, disk.last_zxid) == (self.unlogged_zxid, self._last_zxid)
-                )
-                and all(self._may_be_better(base, each) for each in equals)
-            )
-            sources += filter(None, [combine(self.reader, disk, bases)])
-        return sources
+        return list_sources(self)
 
-    def _may_be_better(self, disk: Disk, kept: Disk) -> bool:
-        if kept.snapshot_end < disk.snapshot_end == self.unlogged_zxid or may_fill_gap(disk, kept):
-            return True
-        return self.are_rivals(kept, disk) and (
-            any(self.trees.list_other_znodes(kept, disk)) or kept.mismatch is not None
-        )
+    def _check_own_history(self, disk: Disk) -> Disk:
+        """Return the disk with the damage that its own older files show."""
+        own = disk.repaired or disk
+        if not (own.is_sound and (found := find_lost_znodes(self.reader, own))):
+            return disk
+        lost, older = found
+        self.older.append(older)
+        self.trees.clear(older)
+        self._incomplete.add(disk.snapshot)
+        return disk.add_damage(lost)
 
     def _list_filled(self) -> Iterator[tuple[int, Disk]]:
         """Yield each server whose only damage is a gap, with a source that has the gap and all that follows it."""
@@ -293,7 +283,7 @@ class StoppedEnsemble:
                 Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
                 for copy in islice(rivals, 1)
             )
-        if (probed := max(self.epochs.probed_commits, default=0)) > self._last_zxid:
+        if (probed := max(self.epochs.probed_commits, default=0)) > self.last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)

@@ -136,7 +136,7 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
 def test_notes_the_folders_that_were_set_aside(zabcheck, hosts):
     (hosts / "zk1/data/version-2.bak").mkdir()
     (hosts / "zk2/txn log/version-2").rename(hosts / "zk2/txn log/version-2_old")
-    (hosts / "zk3/data/version-2.new-abcdef").mkdir()
+    (hosts / "zk3/data/version-2.new-zabcde").mkdir()
     (hosts / "zk3/data/version-2.txt").touch()
     outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
     assert (outcome.status, outcome.out.count("Note:")) == (0, 2)

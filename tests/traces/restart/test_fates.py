@@ -230,7 +230,7 @@ def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
     written = create_nodes(leader := Leader(), "/a", "/lost", "/b", "/c")
     write_parts(tmp_path, leader, (0, written))
     leader.write_snapshot(tmp_path / "s1", written[2], without(leader.trees[written[2]], "/lost"))
-    assert [each.steps[-1].znode_count for each in check(tmp_path).plan.choices] == [9]
+    assert check(tmp_path).plan.procedure.steps[-1].znode_count == 9
 
 
 @pytest.mark.parametrize(
