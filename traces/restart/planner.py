@@ -229,9 +229,9 @@ class _Planner:
         different = {sid for sid, disk in disks.items() if summarize(disk) != summarize(source)}
         others = {sid for sid, disk in disks.items() if disk is not source}
         different |= {sid for sid in others - unusable if self._ensemble.are_rivals(source, disks[sid])}
-        # A choice sets aside what it gives up, and does not leave that to a TRUNC. A combination first goes to
-        # another server, since its own would have the only copy set aside between two renames.
-        groups = [unusable] * (not (is_choice or source.is_combined)) + [
+        # A choice sets aside what it gives up, and does not leave that to a TRUNC. Data that no server has
+        # ready goes to several, since the only disk with its end may be set aside between two renames.
+        groups = [unusable] * (source in self._disks.values() and not is_choice) + [
             unusable | different,
             unusable | others,
         ]

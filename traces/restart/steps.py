@@ -73,10 +73,11 @@ class StepWriter:
         disks = ensemble.repaired | dict.fromkeys(targets, source)
         starting = tuple(sid for sid, disk in disks.items() if sid not in ensemble.down and disk.is_sound)
         suppliers = {self._hosts.get(file.name) for file in source.files}
-        # Those that supply files are replaced last, so that some server has the data at any time.
+        holders = {sid for sid, disk in ensemble.found.items() if disk.last_zxid >= source.last_zxid}
+        # Those that supply files or have their end are replaced last, so that some server has the data at any time.
         replaced = sorted(
             (sid for sid in starting if sid in targets or not disks[sid].is_as_found),
-            key=lambda sid: (sid == source.server and sid in suppliers, sid in suppliers),
+            key=lambda sid: (sid == source.server and sid in suppliers, sid in suppliers, sid in holders),
         )
         filled = [sid for sid in replaced if disks[sid].files]
         kept = [disks[sid] for sid in starting if sid not in replaced]

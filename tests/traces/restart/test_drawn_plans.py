@@ -19,7 +19,7 @@ NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
     "seed",
     [
         pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
-        for n in (*range(14), 149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 30113)
+        for n in (*range(14), 149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 30113)
     ],
 )
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
