@@ -36,6 +36,9 @@ def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, D
     is_known = recording.ensemble or recording.is_standalone or len(recording.layouts) > 1
     if not is_known or {*voters} - recording.layouts.keys():
         return False  # a part of an ensemble, whose other servers may serve
+    has_data = any(disk.last_zxid for disk in disks.values()) or has_other_folders(recording)
+    if recording.files.event_files and not has_data:
+        return False  # a new ensemble of reference servers, whose traces show whether anything was written
     unfit = find_unfit_servers(outcome, recording, disks)
     ends = {(disk.last_zxid, frozenset(disk.directory.epochs.items())) for disk in disks.values()}
     return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or has_other_folders(recording))
