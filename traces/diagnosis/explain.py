@@ -14,6 +14,7 @@ from zabcheck.traces.diagnosis.pending_reconfig import find_pending_reconfig
 from zabcheck.traces.diagnosis.recovery_plan import (
     build_plan,
     find_unfit_servers,
+    has_data,
     has_other_folders,
     needs_plan,
     withhold_plan,
@@ -148,8 +149,9 @@ def _is_serving(outcome: Outcome, recording: OpenRecording, validator: Validator
         return True
     # After a power loss, the logs end with a leader too. Unfit directories contradict them.
     unfit = find_unfit_servers(outcome, recording, validator.final_disks)
-    has_data = any(disk.last_zxid for disk in validator.final_disks.values())
-    lacks_quorum = has_data and not members.is_quorum(frozenset(members.voters) - unfit)
+    lacks_quorum = has_data(recording, validator.final_disks) and not members.is_quorum(
+        frozenset(members.voters) - unfit
+    )
     # So does an absent voter that would win the election. Without a probe, a copy may have later data too.
     votes = {
         sid: (disk.directory.epochs.get(CURRENT_EPOCH), disk.last_zxid)
@@ -195,7 +197,9 @@ def _has_empty_voter(recording: OpenRecording, validator: Validator) -> bool:
     }
     # Without a zoo.cfg, a server that has no data is not known as a member.
     unknown = () if recording.ensemble else zxids.keys() - recording.members.sids
-    return any(zxids.values()) and any(zxids.get(sid) == 0 for sid in (*recording.members.voters, *unknown))
+    return has_data(recording, validator.final_disks) and any(
+        zxids.get(sid) == 0 for sid in (*recording.members.voters, *unknown)
+    )
 
 
 def _has_older_disk(outcome: Outcome, validator: Validator) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.plan import RecoveryPlan, StepKind
 from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartResult
@@ -36,12 +37,21 @@ def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, D
     is_known = recording.ensemble or recording.is_standalone or len(recording.layouts) > 1
     if not is_known or {*voters} - recording.layouts.keys():
         return False  # a part of an ensemble, whose other servers may serve
-    has_data = any(disk.last_zxid for disk in disks.values()) or has_other_folders(recording)
-    if recording.files.event_files and not has_data:
+    if recording.files.event_files and not (has_data(recording, disks) or has_other_folders(recording)):
         return False  # a new ensemble of reference servers, whose traces show whether anything was written
     unfit = find_unfit_servers(outcome, recording, disks)
     ends = {(disk.last_zxid, frozenset(disk.directory.epochs.items())) for disk in disks.values()}
     return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or has_other_folders(recording))
+
+
+def has_data(recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
+    """Return whether some disk may have a transaction. A SNAP of an empty tree is named after its epoch's start."""
+    return any(
+        get_counter(disk.last_zxid)
+        or disk.record_count
+        or (get_epoch(disk.last_zxid) > 1 and not recording.files.event_files)
+        for disk in disks.values()
+    )
 
 
 def has_other_folders(recording: OpenRecording) -> bool:
