@@ -71,10 +71,9 @@ class Disk:
     repair: tuple[str, ...] = ()
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
-    is_combined: bool = False  # whether the snapshot and the logs are from different disks
-    overlap: tuple[str, int] | None = (
-        None  # then, like `cut`, the log that must end where the other disk's begin
-    )
+    is_combined: bool = False  # whether its files were selected from those of other disks
+    # Like `cut`, for a combined disk's log that must end where those of the other disk begin.
+    overlap: tuple[str, int] | None = None
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)

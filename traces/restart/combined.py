@@ -26,12 +26,12 @@ def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | N
     """Return a sound disk with the end and the epochs of ``holder``, and the first snapshot that leads to that end."""
     epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
     for base in bases:
-        if not base.snapshot or base.recovery.damage:
+        if not base.snapshot or base.recovery.damage or any(compare_logs([base, holder])):
             continue
         for zxid in _list_junctions(holder, base):
             if zxid + 1 < (holder.recovery.resumes_at or 0) or (base.recovery.resumes_at or zxid + 1) <= zxid:
                 continue
-            if not is_logged_since(holder.directory, zxid) or any(compare_logs([base, holder])):
+            if not is_logged_since(holder.directory, zxid):
                 continue
             earlier, overlap = _cut_logs(base, zxid) if zxid > base.snapshot_zxid else ([], None)
             files = [base.snapshot, *earlier, *_select_logs(holder, zxid).values(), *epochs]
@@ -50,16 +50,12 @@ def _list_junctions(holder: Disk, base: Disk) -> Iterator[int]:
     # Two sound disks with different trees may have two histories, so they must share a record since the snapshot.
     if is_linked and not holder.is_sound:
         yield base.snapshot_zxid
-    for run in reversed(holder.runs):
-        first = max(run.first, zxid)
+    for run in (each for each in reversed(holder.runs) if not each.index):
         # A base that has joined an epoch, but logged nothing in it, has all that precedes it.
-        if (
-            base.is_whole
-            and base.last_zxid < run.first == make_zxid(base.current_epoch) + 1
-            and not run.index
-        ):
+        if base.is_whole and base.last_zxid < run.first == make_zxid(base.current_epoch) + 1:
             yield run.first
-        if not run.index and any(
+        first = max(run.first, zxid)
+        if any(
             max(first, each.first) <= min(run.last, each.last + (not holder.is_sound)) for each in base.runs
         ):
             yield max(run.first, base.snapshot_zxid)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Fate(Enum):
-    """What a plan must do with a range of transactions."""
+    """The required outcome for a range of transactions."""
 
     KEPT = auto()
     DISCARDED = auto()  # an established epoch omits it, and nothing suggests a commit or a lost disk

@@ -53,7 +53,9 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     if invalid and any(map(get_counter, ends - {before})):
         return True
     # Releases before 3.5.3 replay any log on an empty tree.
-    if not (before or disk.snapshot or 0 in ends) and any(other.covered_zxid or has_more for other in others):
+    if not (before or disk.snapshot or 0 in ends) and (
+        has_more or any(other.covered_zxid for other in others)
+    ):
         return True
     if (mismatch := disk.mismatch) is None or mismatch.zxid != after:
         return False

@@ -1,7 +1,7 @@
 """The last check of a plan: applies its steps, searches the start orders that they permit, and compares the result.
 
 It reads only the steps and the loss that they name. With the planner it shares the account of the disks, the search,
-and the statement in `fates` of what a plan must keep, but no reasoning on how to keep it.
+the rules in `fates`, and the list of `sources`. So it misses a loss that only an unlisted source would avoid.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What a plan keeps, what does not return, and where the operator chooses."""
+"""Tests of the transactions that a plan keeps, discards or leaves to the operator's choice."""
 
 import shutil
 

@@ -38,7 +38,7 @@ class Disk:
 
 
 class Ensemble:
-    """What really happened. The oracle uses it to relate the zxids that it finds in files."""
+    """The ground truth. The oracle uses it to relate the zxids that it finds in files."""
 
     def __init__(self, random, size):
         self.random, self.quorum, self.writer = random, size // 2 + 1, Leader()
