@@ -406,12 +406,20 @@ note_misplaced() {
     while IFS=/ read -r _ file; do printf '%s\n' "$1/version-2/$file"; done <"$staging/listed" >>"$target/misplaced-files.txt"
 }
 
-note_siblings() {
-    if capture read_output sh -c "$SIBLINGS" sh "$data" "${data_log:-$data}"; then
-        sort -u "$staging/output" | sed "s/.*/collect-recording: note: '&' is not collected, and may have later data/" >&2
-    else
+# A folder that was set aside may have later data, which a recovery plan must keep. A serving server needs no plan.
+copy_siblings() {
+    if ! capture read_output sh -c "$SIBLINGS" sh "$data" "${data_log:-$data}"; then
         warn "cannot list the folders beside version-2: $error"
+        return
     fi
+    sort -u "$staging/output" >"$staging/siblings"
+    while IFS= read -r sibling <&3; do
+        if grep -q '^Mode: ' "$target/srvr.txt" 2>/dev/null; then
+            printf "collect-recording: note: '%s' is not collected, and may have later data\n" "$sibling" >&2
+        elif ! copy_files "$target/${sibling##*/}" "${sibling%/*}" "${sibling##*/}" '/((log|snapshot)\.|[a-z]+Epoch$)'; then
+            warn "'$sibling' is incomplete, and may have later data"
+        fi
+    done 3<"$staging/siblings"
 }
 
 copy_logs() {
@@ -592,5 +600,5 @@ if [ -n "$data_log" ] && [ "${data_log%/}" != "${data%/}" ]; then
     note_misplaced "$data" log
     note_misplaced "$data_log" snapshot
 fi
-[ -z "$is_whole" ] || note_siblings
+[ -z "$is_whole" ] || copy_siblings
 finish

@@ -266,7 +266,7 @@ PLAN_OPERATION: Keys = (
 PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count", "min_znode_count")
 PLAN_LOSS: Keys = (
     *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
-    *(JsonKey("after", is_text=True), "avoided_by", JsonKey("revived", ZXID_RANGE)),
+    *(JsonKey("after", is_text=True), "avoided_by", JsonKey("revived", ZXID_RANGE), "extra_paths"),
 )
 
 # model/zookeeper/catalog/bugs.py

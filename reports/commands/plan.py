@@ -56,6 +56,7 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         **(_serialize_procedure(plan.procedure) if plan.procedure else {"steps": [], "loss": None}),
         "alternative": plan.alternative and _serialize_procedure(plan.alternative),
         "ignored_copies": list(plan.ignored_copies),
+        "has_earlier_loss": plan.has_earlier_loss,
         "choices": [
             {
                 "source": each.source,

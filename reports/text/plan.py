@@ -135,7 +135,11 @@ def describe_loss(loss: Loss) -> str:
     """Return all that a procedure may give up, or ``""``."""
     parts = []
     paths = format_paths(loss.paths, loss.path_count)
-    if loss.is_other_history:
+    if loss.extra_paths:
+        parts.append(
+            f"no znode, but keeps {format_paths(loss.extra_paths)}, which another tree has lost or deleted"
+        )
+    elif loss.is_other_history:
         parts.append(
             f"the writes of another history to {paths}"
             if paths
@@ -184,6 +188,11 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         loss = f"loses {describe_loss(choice.loss) or 'nothing that was supplied'}"
         label = f"Keep {choice.source}" + f"+{choice.snapshot_source}" * (choice.snapshot_source is not None)
         yield ("Keep copy", f"{_name_source(choice)}: {loss}") if choice.folder else (label, loss)
+    if plan.has_earlier_loss:
+        yield (
+            "Not used",
+            "commits were lost earlier, and no step restores them; `zabcheck validate` names their copies",
+        )
     if plan.ignored_copies:
         yield (
             "Not used",
@@ -201,7 +210,8 @@ def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, 
         return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
     if plan.choices:
         return "Plan", f"to keep {_name_source(procedure)}"
-    text = f"may lose {loss}" if loss else "keeps every transaction that some disk has"
+    kept = "some server loads" if plan.has_earlier_loss else "some disk has"
+    text = f"may lose {loss}" if loss else f"keeps every transaction that {kept}"
     if procedure.start_order[1:] and not (plan.alternative or procedure.search.is_one_order):
         text += "; no copy was found after which the servers can start together"
     return "Plan", text

@@ -18,15 +18,16 @@ ACCEPTED_EPOCH = "acceptedEpoch"
 # because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
 _VERIFY = (
     'no() { echo "$*" >&2; exit 1; };'
-    ' for d; do [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide; done;'
+    ' for d; do [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide;'
+    ' [ ! -e "$d/$old" ] || [ ! -e "$d/$v" ] || [ ! -e "$d/$new" ] || no this step is done: get a new plan; done;'
     ' ! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null || no this server has run: get a new plan;'
     ' for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null'
     ' | grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" | sort; echo; done'
     " | sha256sum | grep -q ^$sum || no wrong copy: copy again, or get a new plan; sync"
 )
+# Even a missing folder is set aside, because that shows a later run, with a new copy, that the step is done.
 _SET_ASIDE = (
-    'for d; do [ -e "$d/$new" ] && [ -e "$d/$v" ] || continue;'
-    ' while [ -e "$d/$old" ]; do old=$old+; done; mv "$d/$v" "$d/$old"; done'
+    'for d; do [ -e "$d/$old" ] || [ ! -e "$d/$new" ] || { mkdir -p "$d/$v"; mv "$d/$v" "$d/$old"; }; done'
 )
 _INSTALL = 'for d in "${2-$1}" "$1"; do [ ! -e "$d/$new" ] || mv "$d/$new" "$d/$v"; done'
 

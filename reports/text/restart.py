@@ -82,6 +82,7 @@ _DOUBTS = {
         ),
     ),
     DoubtKind.DAMAGED_TREE: ("an earlier replay has damaged the tree of {servers}", _RESTORE),
+    DoubtKind.LOST_ZNODES: ("{detail} and the logs give data that the tree of {servers} lacks", _RESTORE),
     DoubtKind.GAP: ("a start of {servers} would skip transactions", _RESTORE),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",
@@ -105,6 +106,10 @@ _DOUBTS = {
             "export its data before you stop it"
         ),
     ),
+    DoubtKind.LATER_FILE: (
+        "a damaged file shows {detail}, which no server can load",
+        "find an intact copy of the transaction logs that lead to it, and add it to that server's folder",
+    ),
     DoubtKind.UNREAD_DATA: (
         "{detail} was not read, and may have later data",
         (
@@ -121,6 +126,7 @@ _DOUBTS = {
         "the search confirms no start that keeps everything",
         "omit --first and the what-if options",
     ),
+    DoubtKind.BACKUP_FIRST: ("the backup comes first", "run `zabcheck check restart` for the steps"),
     DoubtKind.REJECTED_PLAN: (
         "the last check has rejected the planned steps, which {detail}",
         "back up all data directories, and report this as a bug in zabcheck",

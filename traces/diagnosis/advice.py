@@ -16,8 +16,9 @@ from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_plan
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
+from zabcheck.traces.results.plan import RecoveryPlan
 from zabcheck.traces.results.replicas import SkipReason
-from zabcheck.traces.results.restart import DoubtKind
+from zabcheck.traces.results.restart import Doubt, DoubtKind
 from zabcheck.traces.results.status import (
     POSSIBLE_LOSSES,
     RECOVERY_PROBLEM_KINDS,
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
-    from zabcheck.traces.results.plan import RecoveryPlan
 
 # The steps that start a server on its existing configuration.
 STARTS = (
@@ -53,6 +53,7 @@ CORRECTIONS = (AdviceKind.ADD_TO_PEER_LIST, AdviceKind.FIX_CONFIGURATION)
 # These tell the operator not to start a server.
 HOLDS = (
     AdviceKind.BACK_UP_BEFORE_START,
+    AdviceKind.COMPARE_BEFORE_START,
     AdviceKind.CHOOSE_DATA,
     AdviceKind.KEEP_STOPPED,
     AdviceKind.AVOID_RESTARTS,
@@ -130,12 +131,16 @@ def _is_plan_the_action(
         return True
     if step and step.changes_server:
         return not order or step.server not in (None, *order[0])
-    if outcome.status is Status.DIVERGED or _preserve_data(outcome):
-        return False  # the backup comes first, and `Outcome.plan` has the reasons for a withheld plan
+    if _must_back_up_first(outcome):
+        return False  # `Outcome.plan` has the reasons for a withheld plan
     is_outage = bool(outcome.incident and outcome.incident.is_outage)
     may_drop = facts.has_lost_disk or any(each.dropped for each in plan.restart.orders)
     is_unsafe = any(may_drop or doubt.kind in FILE_DOUBTS for doubt in plan.doubts)
     return plan.is_urgent or (step is None and (is_outage or is_unsafe))
+
+
+def _must_back_up_first(outcome: Outcome) -> bool:
+    return outcome.status is Status.DIVERGED or _preserve_data(outcome) is not None
 
 
 def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
@@ -221,6 +226,8 @@ def add_advice(
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
     if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan
+    elif known.plan and not plan and _must_back_up_first(outcome):
+        plan = RecoveryPlan(known.plan.restart, known.plan.release, doubts=(Doubt(DoubtKind.BACKUP_FIRST),))
     return replace(outcome, advice=advice, plan=plan, incident=incident, recoveries=recoveries)
 
 
@@ -260,6 +267,8 @@ def _rescue_lost_data(outcome: Outcome) -> Advice | None:
     for problem in outcome.problems:
         if problem.kind is ProblemKind.WEAK_QUORUM:
             return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=problem.servers)
+        if problem.kind is ProblemKind.UNMATCHED_WRITES:
+            return Advice(AdviceKind.COMPARE_BEFORE_START, peers=problem.servers)
     return None
 
 
@@ -318,7 +327,9 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     if (procedure := plan.procedure) is None:
         return advice
     advice = replace(
-        advice, needs_backup=True, is_confirmed=not (procedure.loss.ranges or procedure.loss.torn)
+        advice,
+        needs_backup=True,
+        is_confirmed=not (procedure.loss.ranges or procedure.loss.torn or plan.has_earlier_loss),
     )
     if procedure.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)

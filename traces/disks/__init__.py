@@ -2,6 +2,9 @@
 
 =====================  ================================================================================
 `account`              the disk of a stopped server, as found, repaired or copied
+`gaps`                 the disks that skip the end of an epoch
+`unlinked`             the writes that a later tree lacks, if no log links the two
+`audit`                those two, for a validation
 `next_start`           a server's release, and the result of its next start, from the next five
 `recovery`             ZooKeeper's procedure, on the summaries of the files
 `loader`               its replay on a fuzzy snapshot

@@ -8,10 +8,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import dropwhile
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
-from zabcheck.formats.disk.transaction_log import read_without_torn_record
+from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch
@@ -25,6 +25,7 @@ from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
+from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
@@ -33,6 +34,7 @@ from zabcheck.traces.track import Track
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.real_loads import RealBuild
     from zabcheck.traces.disks.replay_plan import Link
@@ -47,6 +49,13 @@ if TYPE_CHECKING:
 
 FINGERPRINT_SIZE = 8
 PARTIAL_KINDS = (DiskKind.EMPTY, DiskKind.WIPED, DiskKind.MISSING, DiskKind.OLDER, DiskKind.DAMAGED)
+
+
+class DigestChecks(NamedTuple):
+    """The fields of a `RebuiltTree` that are kept without its tree."""
+
+    mismatch: DigestMismatch | None = None
+    verified_epoch_starts: frozenset[int] = frozenset()
 
 
 @dataclass(frozen=True, eq=False)
@@ -72,8 +81,9 @@ class Disk:
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
     is_combined: bool = False  # whether its files were selected from those of other disks
-    # Like `cut`, for a combined disk's log that must end where those of the other disk begin.
-    overlap: tuple[str, int] | None = None
+    cuts: Sequence[
+        tuple[str, int]
+    ] = ()  # like `cut`, for a combined disk's logs that end where the next begins
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)
@@ -87,6 +97,14 @@ class Disk:
     def covered_or_logged_zxid(self) -> int:
         """The last transaction. Unlike `last_zxid`, it is not the start of an epoch if the snapshot shows more."""
         return max([self.covered_zxid, *(run.last for run in self.runs)])
+
+    @cached_property
+    def shown_zxid(self) -> int:
+        """Like `last_zxid`, but with the intact records after the damage of a log, which no server reads."""
+        damaged = {log.name for log in self.directory.logs if log.damage}
+        return max(
+            [self.last_zxid, *(find_last_intact_zxid(log) for log in self.files if log.basename in damaged)]
+        )
 
     @property
     def is_as_found(self) -> bool:
@@ -121,12 +139,20 @@ class Disk:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
         return self._rebuild(acl_table).tree.packed
 
+    def read_stats(self) -> dict[str, StatPersisted]:
+        return {path: unpack_node(node).stat for path, node in self.build_tree().items()}
+
     @cached_property
-    def mismatch(self) -> DigestMismatch | None:
-        """The digest that the tree of `build_tree` fails, if any."""
+    def digests(self) -> DigestChecks:
+        """The comparison of the tree of `build_tree` with ZooKeeper's digests."""
         with suppress(UnreadableError):
-            return self._rebuild(None).mismatch
-        return None
+            tree = self._rebuild(None)
+            return DigestChecks(tree.mismatch, frozenset(tree.verified_epoch_starts))
+        return DigestChecks()
+
+    @property
+    def mismatch(self) -> DigestMismatch | None:
+        return self.digests.mismatch
 
     @property
     def ends_in_snapshot(self) -> bool:

@@ -225,9 +225,9 @@ class _Comparator:
                 self._skipped.pop(server, None)
             else:
                 self._skipped.setdefault(server, SkipReason.EMPTY)
-        self._epoch_links = select_epoch_links(
-            self._list_links(), [run for disk in self._disks.values() for run in disk.runs]
-        )
+        runs = [run for disk in self._disks.values() for run in disk.runs]
+        explained = (link for disk in self._disks.values() if disk.snapshots for link in disk.links)
+        self._epoch_links = select_epoch_links(self._list_links(), runs) | select_epoch_links(explained, runs)
 
     def _index_logs(self, server: int, on_progress: Callable[[str], None]) -> None:
         disk = self._disks[server]

@@ -61,7 +61,13 @@ def find_incomplete_servers(
     ]
     created = {path: min(stat.czxid for own in stats if (stat := own[path])) for path in stats[0]}
     first = min(stat.mzxid for own in stats for stat in own.values() if stat)
-    if (logged := _read_last_changes(created, _select_suffix(history, first, runs))) is None:
+    segments = _select_suffix(history, first, runs)
+    if (changes := _read_changes(created, segments)) is None:
+        return ()
+    logged, writes = changes
+    # A write that these logs lack is from another history, or from a part of this one that a disk has lost.
+    versions = {(path, stat.mzxid) for own in stats for path, stat in own.items() if stat}
+    if segments and any(zxid >= segments[0].first for _, zxid in versions - writes):
         return ()
     is_all_logged = all(
         each.path in logged and logged[each.path].keys() >= {*each.fields} & LOGGED_FIELDS for each in changed
@@ -80,7 +86,7 @@ def find_incomplete_servers(
     )
 
 
-def shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:
+def _shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:
     """Return whether the parent of a missing znode names its create as the last change to its children."""
     parent = tree.get(get_parent_path(path))
     # Before ZOOKEEPER-3145, the end of a session may leave no pzxid.
@@ -94,7 +100,7 @@ def _has_applied_creates(tree: Mapping[str, bytes], stats: Mapping[str, StatPers
         if stat is None:
             return False
         if path not in tree and (parent := get_parent_path(path)) in tree:
-            is_proven[parent] = is_proven.get(parent, False) or shows_lost_child(tree, path, stat)
+            is_proven[parent] = is_proven.get(parent, False) or _shows_lost_child(tree, path, stat)
     return all(is_proven.values())
 
 
@@ -109,15 +115,16 @@ def _select_suffix(history: History, first: int, runs: Sequence[LogRun]) -> list
     return segments
 
 
-def _read_last_changes(
+def _read_changes(
     created: Mapping[str, int], segments: Sequence[LogSegment]
-) -> dict[str, dict[str, int]] | None:
-    """Return the fields of the Stat that the transactions determine for some znodes; no field for a deleted one.
+) -> tuple[dict[str, dict[str, int]], set[tuple[str, int]]] | None:
+    """Return the fields of the Stat that the transactions determine for some znodes, and each change with its zxid.
 
-    ``created`` has the lowest czxid of each in any tree. The result is ``None`` if a znode is created again without a
-    delete, since its leader may have lost the first one.
+    A deleted znode has no field. ``created`` has the lowest czxid of each in any tree. The result is ``None`` if a
+    znode is created again without a delete, since its leader may have lost the first one.
     """
     changes: dict[str, dict[str, int]] = {}
+    writes: set[tuple[str, int]] = set()
     with suppress(UnreadableError):
         for zxid, payload in read_segments(segments):
             if zxid % PROGRESS_INTERVAL == 0:
@@ -132,6 +139,7 @@ def _read_last_changes(
                         if not each or "czxid" in each
                     }
                 for path in filter(created.__contains__, list_changed_paths([part])):
+                    writes.add((path, zxid))
                     if isinstance(part, SetDataTxn):
                         changes.setdefault(path, {})["mzxid"] = zxid
                     elif isinstance(part, SetAclTxn):
@@ -143,7 +151,7 @@ def _read_last_changes(
                         changes[path] = {"czxid": zxid, "mzxid": zxid, "aversion": 0, **owner}
                     else:
                         changes[path] = {}
-        return changes
+        return changes, writes
     return None
 
 

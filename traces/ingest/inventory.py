@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
-from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
 from zabcheck.traces.results.inventory import ServerInventory
 
 if TYPE_CHECKING:
@@ -45,6 +45,9 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         anonymous=files.anonymous_server,
         is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
         reports={report.server: report for report in reports.reports} if reports else {},
+        served_zxids=[
+            (recording.redact_file_path(name), each) for name, each in list_served_zxids(files.server_reports)
+        ],
         duplicate_ids=frozenset(files.duplicate_ids),
         ports={sid: (address.election_port, address.quorum_port) for sid, address in endpoints.items()},
         read_last_line_time=read_last_line_time,

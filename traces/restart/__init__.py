@@ -8,10 +8,9 @@ collect its values, which are then grouped by the first quorum.
 `disks`            the what-if options
 `ranges`           one model transaction for each range of zxids that no disk tells apart
 `commits`          the ranges that may be committed
-`gaps`             the disks that skip the end of an epoch
 `copies`           the folders that no server reads
-`combined`         the logs of one disk with the snapshot of another
-`older_snapshots`  the znodes that a disk has lost since
+`combined`         a snapshot with the logs of any disks that lead to the end of one
+`lost_znodes`      the znodes that a tree has lost since an older snapshot
 `sources`          the data that every server can get
 `epochs`           the epochs that were used or established
 `setup`            configurations and files that do not allow a search

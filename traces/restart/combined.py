@@ -1,4 +1,4 @@
-"""Combines the last logs of one disk, the *holder*, with the snapshot of another, the *base*."""
+"""Builds a disk from a snapshot of one disk, the *base*, and the logs that lead to the end of another, the *holder*."""
 
 from __future__ import annotations
 
@@ -9,75 +9,117 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
-from zabcheck.traces.disks.recovery import is_logged_since
-from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter, make_zxid
+from zabcheck.traces.disks.gaps import mark_gap
+from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
+from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
 
 
-def combine(reader: DiskReader, holder: Disk, bases: Iterable[Disk]) -> Disk | None:
-    """Return a sound disk with the end and the epochs of ``holder``, and the first snapshot that leads to that end."""
-    epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
-    for base in bases:
-        if not base.snapshot or base.recovery.damage or any(compare_logs([base, holder])):
-            continue
-        for zxid in _list_junctions(holder, base):
-            if zxid + 1 < (holder.recovery.resumes_at or 0) or (base.recovery.resumes_at or zxid + 1) <= zxid:
-                continue
-            if not is_logged_since(holder.directory, zxid):
-                continue
-            earlier, overlap = _cut_logs(base, zxid) if zxid > base.snapshot_zxid else ([], None)
-            files = [base.snapshot, *earlier, *_select_logs(holder, zxid).values(), *epochs]
-            if (disk := reader.read_repaired(holder.server, files, DiskKind.COPIED)).is_sound:
-                return replace(disk, cut=disk.cut or holder.cut, overlap=overlap, is_combined=True)
-    return None
+class LogChain:
+    """The logs that have the holder's history without a gap, from its end backwards.
 
+    A log can be cut at its end, but not at its start. If disks disagree on the end of an epoch, the base decides.
+    """
 
-def _list_junctions(holder: Disk, base: Disk) -> Iterator[int]:
-    """Yield the zxids from which the holder's logs may take over: that of the snapshot, or the start of a later log."""
-    zxid = base.covered_zxid
-    is_linked = any(
-        run.first - 1 <= zxid <= run.last if zxid else get_epoch(run.first) <= 1 == get_counter(run.first)
-        for run in holder.runs
-    )
-    # Two sound disks with different trees may have two histories, so they must share a record since the snapshot.
-    if is_linked and not holder.is_sound:
-        yield base.snapshot_zxid
-    for run in (each for each in reversed(holder.runs) if not each.index):
+    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk]) -> None:
+        self._holder = holder
+        self._disks = [holder]
+        for disk in dict.fromkeys((base, *others)):
+            if disk is not holder and not any(any(compare_logs([disk, each])) for each in self._disks):
+                self._disks.append(disk)
+        self._runs = [(run, disk) for disk in self._disks for run in disk.runs]
+        links = select_epoch_links(
+            (link for disk in self._disks for link in disk.links), (run for run, _ in self._runs)
+        ) | select_epoch_links(base.links, base.runs)
+        # The holder's logs also show the order of the records before its oldest snapshot.
+        own = (
+            each
+            for each in find_links(holder.runs, [0], {})
+            if each.before and each.after != holder.recovery.resumes_at
+        )
+        links = select_epoch_links(own, holder.runs) | links
+        self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         # A base that has joined an epoch, but logged nothing in it, has all that precedes it.
-        if base.is_whole and base.last_zxid < run.first == make_zxid(base.current_epoch) + 1:
-            yield run.first
-        first = max(run.first, zxid)
-        if any(
-            max(first, each.first) <= min(run.last, each.last + (not holder.is_sound)) for each in base.runs
+        if base.is_whole and base.last_zxid <= (start := make_zxid(base.current_epoch)):
+            self._before[start + 1] = base.covered_or_logged_zxid
+        self._segments = list(self._walk()) if base in self._disks else []
+        files = {file.basename: file for file in base.files}
+        starts = {
+            files[each.name]: find_snapshot_start(each.event.zxid, each.event.digest_zxid)
+            for each in base.directory.without_stray_snapshots().snapshots
+            if each.event.valid
+        }
+        # The base's snapshots from which the logs lead to the end, the oldest first, with their last transactions.
+        self.snapshots = {file: start for file, start in starts.items() if self._select_segments(start)}
+
+    def _find_previous(self, zxid: int) -> int | None:
+        return self._before.get(zxid, zxid - 1 if get_counter(zxid) > 1 else None)
+
+    def _walk(self) -> Iterator[LogSegment]:
+        zxid: int | None = self._holder.covered_or_logged_zxid
+        while zxid and (segment := self._choose_segment(zxid)):
+            yield segment
+            run = segment.run
+            zxid = self._find_previous(run.first)
+            # A server also replays the earlier records of that file, so they must be the preceding ones.
+            own = {each.index: each for each, _ in self._runs if each.source is run.source}
+            for earlier in [own[index] for index in sorted(own, reverse=True) if index < run.index]:
+                is_repeated = earlier.first <= run.first <= earlier.last
+                if not (earlier.last == zxid or is_repeated):
+                    return
+                yield LogSegment(run := earlier, earlier.first, earlier.last)
+                zxid = self._find_previous(run.first)
+
+    def _choose_segment(self, zxid: int) -> LogSegment | None:
+        """Return the run up to ``zxid`` that needs the fewest disks and cuts."""
+        found = ((run, disk) for run, disk in self._runs if run.first <= zxid <= run.last)
+        ranked = sorted(found, key=lambda each: (each[1] not in self._disks[:2], each[0].last > zxid))
+        return next((LogSegment(run, run.first, zxid) for run, _ in ranked), None)
+
+    def _select_segments(self, start: int) -> list[LogSegment]:
+        """Return the segments that follow a zxid, or none if it is not in the chain."""
+        for count, each in enumerate(self._segments, 1):
+            if each.first - 1 <= start <= each.last or start == self._find_previous(each.first):
+                return self._segments[:count]
+        return []
+
+    def build_disk(self, reader: DiskReader, snapshot: Source) -> Disk | None:
+        """Return the disk with one of `snapshots` and the holder's epochs, if it is sound."""
+        holder, segments = self._holder, self._select_segments(self.snapshots[snapshot])
+        logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
+        epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
+        disk = reader.read_repaired(holder.server, [snapshot, *logs, *epochs], DiskKind.COPIED)
+        torn = disk.cut or holder.cut
+        cuts = tuple(each for each in logs.values() if each and each != torn)
+        return replace(disk, cut=torn, cuts=cuts, is_combined=True) if disk.is_sound else None
+
+    def _cut_log(self, end: LogSegment) -> tuple[Source, tuple[str, int] | None]:
+        """Return a log without the records after a segment, and the cut that gives it from the supplied file."""
+        run, log = end.run, end.run.source
+        owner = next(disk for each, disk in self._runs if each is run)
+        if not any(
+            each.source is log and (each.index, each.last) > (run.index, end.last) for each in owner.runs
         ):
-            yield max(run.first, base.snapshot_zxid)
-            return
+            return log, next(
+                (cut for cut in (*owner.cuts, owner.cut) if cut and cut[0] == log.basename), None
+            )
+        size = next(islice(TxnLogReader(log), run.index + end.last - run.first + 1, None))[0]
+        with log.open() as stream:
+            return source_from_bytes(log.name, stream.read(size)), (log.basename, size)
 
 
-def _select_logs(disk: Disk, zxid: int) -> dict[int, Source]:
-    """Return, by first zxid, the logs that a server reads from ``zxid`` on."""
-    logs = dict(sort_by_zxid(disk.files, "log"))
-    oldest = max((first for first in logs if first <= zxid), default=0)
-    return {first: log for first, log in logs.items() if first >= oldest}
-
-
-def _cut_logs(base: Disk, zxid: int) -> tuple[list[Source], tuple[str, int] | None]:
-    """Return the logs from the snapshot up to just before ``zxid``, and `Disk.overlap`."""
-    logs = [log for first, log in _select_logs(base, base.snapshot_zxid).items() if first < zxid]
-    for run in base.runs:
-        if run.source in logs[-1:] and run.first <= zxid <= run.last:
-            size = next(islice(TxnLogReader(run.source), run.index + zxid - run.first, None))[0]
-            with run.source.open() as stream:
-                return [*logs[:-1], source_from_bytes(run.source.name, stream.read(size))], (
-                    run.source.basename,
-                    size,
-                )
-    return logs, base.cut if base.cut and base.cut[0] in (log.basename for log in logs) else None
+def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]) -> Disk | None:
+    """Return a sound disk with the end of ``holder`` and the snapshot that ``base`` loads, if the logs link them."""
+    chain = LogChain(holder, base, others)
+    if base.snapshot not in chain.snapshots or base.recovery.damage:
+        return None
+    disk = chain.build_disk(reader, base.snapshot)
+    return disk if disk and mark_gap(disk, others) is disk else None

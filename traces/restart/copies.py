@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.gaps import mark_gap
+from zabcheck.traces.disks.unlinked import list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
-from zabcheck.traces.restart.combined import combine
 from zabcheck.traces.restart.doubts import compare_logs
-from zabcheck.traces.restart.gaps import mark_gap
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
@@ -44,9 +44,13 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
     if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
         return None
-    bases = (each for each in ordered if each.snapshot_end <= pooled.last_zxid)
-    whole = combine(reader, pooled, sorted(bases, key=lambda each: -each.snapshot_zxid))
-    return whole and replace(whole, kind=DiskKind.RESTORED)
+    bases = (each for each in ordered if each.snapshot and each.snapshot_end <= pooled.last_zxid)
+    for base in sorted(bases, key=lambda each: -each.snapshot_zxid):
+        snapshots = (file for _, file in sort_by_zxid(base.files, "snapshot"))
+        whole = reader.read_repaired(disk.server, [*snapshots, *pooled.files], DiskKind.RESTORED)
+        if whole.is_sound:
+            return replace(whole, is_combined=True)
+    return None
 
 
 class Copies:
@@ -59,7 +63,7 @@ class Copies:
         self.completed = {
             copy.server: copy
             for copy in folders
-            if copy.is_combined and copy.is_sound and copy.last_zxid >= self._newest
+            if copy.is_combined and not copy.recovery.reason and copy.last_zxid >= self._newest
         }
         self.needed: list[Disk] = []  # they are from the last epoch, or no sound disk has their end
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
@@ -78,7 +82,16 @@ class Copies:
         holders = [
             disk
             for disk in disks
-            if end <= {*ranges.list_history(disk)} and not any(compare_logs([disk, copy]))
+            if end <= {*ranges.list_history(disk)}
+            and not any(compare_logs([disk, copy]))
+            and not any(
+                link.before < copy.shown_zxid < link.after
+                for link in disk.links
+                if copy.shown_zxid > copy.last_zxid and get_counter(link.after) == 1
+            )
+            and not (
+                ranges.is_assumed(disk, copy.last_zxid) and copy.is_sound and list_missed_writes(copy, disk)
+            )
         ]
         later = [disk for disk in disks if disk.is_whole and disk not in holders]
         if not end or any((disk.repaired or disk).is_sound for disk in holders):

@@ -13,7 +13,8 @@ from zabcheck.formats.zxids import get_counter, make_zxid
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.restart.losses import list_other_znodes, may_precede
+from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes, may_precede
+from zabcheck.traces.restart.losses import list_other_znodes
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
@@ -61,8 +62,8 @@ class TreeComparer:
         """Return each disk with the damage that only the comparison shows, which later comparisons then respect."""
         trees, compared = self.compare(disks), self.number(disks)
         if trees.difference_count and not trees.incomplete_servers:
-            # Without its snapshots, a disk's tree may lack what a SNAP delivered.
-            compared = self.number(disk for disk in disks if disk.snapshot)
+            # A disk with a gap, or without its snapshots, may lack what a log or a SNAP delivered.
+            compared = self.number(disk for disk in disks if disk.snapshot and not disk.recovery.resumes_at)
             trees = self.compare(compared.values())
         cleared = set(trees.cleared_servers)
         # The difference itself prevents a pass, unless a server stays down.
@@ -73,10 +74,6 @@ class TreeComparer:
         lost = LoadFaults(tuple(each.path for each in trees.differences))
         wrong = [disk for key, disk in compared.items() if key in trees.incomplete_servers]
         return {disk: disk.add_damage(lost) if disk in wrong else disk for disk in disks}
-
-    def clear(self, disk: Disk) -> None:
-        """Accept that a complete tree fails the digests of an incomplete leader."""
-        self._cleared.add(disk.snapshot)
 
     @classmethod
     def number(cls, disks: Iterable[Disk]) -> dict[int, Disk]:
@@ -122,6 +119,9 @@ class TreeComparer:
     def list_other_znodes(self, kept: Disk, other: Disk) -> Iterable[str]:
         """Return the znodes that only ``other`` has in this state, at a common zxid if there is one."""
         trees = self.compare([kept, other])
+        is_unlinked = len(trees.replicas) < 2 and other.last_zxid < kept.last_zxid
+        if is_unlinked and not any(compare_logs([kept, other])) and have_same_beginning(other, kept):
+            return list_missed_writes(other, kept)  # later transactions explain its other differences
         if trees.has_two_histories or not 0 < len(trees.differences) == trees.difference_count:
             return list_other_znodes(kept, other)
         return (

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.history.server import State
-from zabcheck.traces.readers.four_letter_words import read_server_reports
-from zabcheck.traces.results.server_reports import ServerMode
+from zabcheck.traces.readers.four_letter_words import list_served_zxids
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -25,12 +24,7 @@ class Epochs:
 
     def __init__(self, recording: OpenRecording, histories: Mapping[int, ServerHistory]) -> None:
         self._recording = recording
-        files = recording.files.server_reports
-        probes = filter(None, (read_server_reports({sid: [file]}) for sid in files for file in files[sid]))
-        reports = (
-            report for each in probes for report in each.reports if report.mode is not ServerMode.READ_ONLY
-        )
-        zxids = {report.zxid or 0 for report in reports}
+        zxids = {report.zxid or 0 for _, report in list_served_zxids(recording.files.server_reports)}
         self.probed_commits = {*filter(get_counter, zxids)}
         self._served = {*map(get_epoch, zxids)} | {
             period.epoch or 0

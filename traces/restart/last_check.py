@@ -87,8 +87,7 @@ class _Check:
         wrong = {each.snapshot for each in self._ensemble.at_stake if each.recovery.damage} - {None}
         require(disk.is_sound and disk.snapshot not in wrong, f"start server {disk.server} with a wrong tree")
         if not (self._plan.choices and self._loss.is_other_history):
-            has_rival = any(self._ensemble.are_rivals(disk, each) for each in self._ensemble.at_stake)
-            require(not has_rival, "give up the tree of a disk without naming it")
+            require(not self._ensemble.list_rivals(disk), "give up the tree of a disk without naming it")
 
     def _compare_transactions(self, order: StartOrder) -> None:
         ranges, histories, choices = self._problem.ranges, self._problem.histories, self._plan.choices

@@ -6,13 +6,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats import transactions
 from zabcheck.formats.data_tree import get_parent_path
-from zabcheck.traces.disks.wrong_replicas import shows_lost_child
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.results.restart import ZxidRange
@@ -54,23 +53,6 @@ def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> It
 
 def _count_records(segments: Iterable[LogSegment]) -> int:
     return sum(each.last - each.first + 1 for each in segments)
-
-
-def may_precede(older: Disk, newer: Disk) -> bool:
-    """Return whether the trees support that one history continues the other, for disks that no log links.
-
-    Each znode of the newer disk that was created by the older one's last zxid must be on both, and there must be one.
-    No parent on the newer disk may show that it has lost a child of the older one.
-    """
-    last, old, new = older.covered_or_logged_zxid, older.build_tree(), newer.build_tree()
-
-    def list_creations(tree: Mapping[str, bytes]) -> set[tuple[str, int, int]]:
-        stats = ((path, unpack_node(node).stat) for path, node in tree.items())
-        return {(path, stat.czxid, stat.ctime) for path, stat in stats if 0 < stat.czxid <= last}
-
-    own, surviving = list_creations(old), list_creations(new)
-    is_lost = any(shows_lost_child(new, path, unpack_node(old[path]).stat) for path, _, _ in own - surviving)
-    return surviving <= own and bool(surviving or not own) and not is_lost
 
 
 def list_other_znodes(kept: Disk, other: Disk) -> Iterator[str]:

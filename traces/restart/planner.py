@@ -18,9 +18,11 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.event import Hex
+from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
 from zabcheck.traces.restart.last_check import check_plan
 from zabcheck.traces.restart.losses import list_changed_paths
+from zabcheck.traces.restart.lost_znodes import has_lost_znodes, list_lacking
 from zabcheck.traces.restart.search import cache_searches, select_ranges
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
@@ -107,7 +109,9 @@ class _Planner:
         if any(each.kind not in MISSING_DATA_DOUBTS for each in doubts):
             return replace(plan, doubts=doubts)
         plan = replace(
-            plan, ignored_copies=tuple(ensemble.copies.folders[each] for each in ensemble.copies.omitted)
+            plan,
+            ignored_copies=tuple(ensemble.copies.folders[each] for each in ensemble.copies.omitted),
+            has_earlier_loss=self._problem.may_hide_records and self._shows_loss(),
         )
         sources = self._list_sources()
         if len(sources) == 1 and self._is_undisputed(sources[0]):
@@ -159,6 +163,7 @@ class _Planner:
         return (
             self._select_held(source, Fate.KEPT) == needed
             and source.snapshot_end >= self._ensemble.unlogged_zxid
+            and not self._ensemble.list_rivals(source)
         )
 
     def _list_sources(self) -> list[Disk]:
@@ -176,24 +181,45 @@ class _Planner:
                 disk.kind is DiskKind.REPAIRED,
             )
 
+        ranked = [
+            each
+            for each in sorted(self._ensemble.sources, key=rank)
+            if not self._select_held(each, Fate.DISCARDED)
+        ]
+        whole = [disk for disk in ranked if not any(self._exceeds(each, disk) for each in ranked)]
         sources: list[Disk] = []
-        for disk in sorted(self._ensemble.sources, key=rank):
-            if not (
-                self._select_held(disk, Fate.DISCARDED) or any(self._includes(each, disk) for each in sources)
-            ):
+        for disk in whole:
+            if not any(self._includes(each, disk) for each in sources):
                 sources.append(disk)
         return sources
 
+    def _exceeds(self, better: Disk, disk: Disk) -> bool:
+        """Return whether a disk has lost znodes of the other, and has nothing of its own.
+
+        The other must be ahead, or have replayed the records that the disk has only in its snapshot. Else they may
+        include a delete.
+        """
+        ensemble = self._ensemble
+        return (
+            (better.covered_zxid < disk.covered_zxid or better.last_zxid > disk.last_zxid)
+            and self._has_history_of(better, disk)
+            and ensemble.are_rivals(better, disk)
+            and not any(compare_logs([better, disk]))
+            and not any(ensemble.trees.list_other_znodes(better, disk))
+            and has_lost_znodes(disk, better, ensemble.at_stake)
+        )
+
     def _includes(self, better: Disk, disk: Disk) -> bool:
-        """Return whether a disk offers nothing else. Doing without all ranges of an undecided fate is an offer."""
+        return self._has_history_of(better, disk) and not self._ensemble.are_rivals(better, disk)
+
+    def _has_history_of(self, better: Disk, disk: Disk) -> bool:
+        """Return whether a disk offers no other transactions. Doing without all of an undecided fate is an offer."""
         kept, own = (self._select_held(each, Fate.KEPT) for each in (better, disk))
         is_without = any(
             self._select_held(better, fate) and not self._select_held(disk, fate) for fate in UNDECIDED
         )
-        return (
-            self._select_held(disk, *Fate) <= self._select_held(better, *Fate)
-            and not (is_without and own == kept)
-            and not self._ensemble.are_rivals(better, disk)
+        return self._select_held(disk, *Fate) <= self._select_held(better, *Fate) and not (
+            is_without and own == kept
         )
 
     def _rank_choice(self, source: Disk, choice: Procedure) -> tuple[int, ...]:
@@ -315,10 +341,11 @@ class _Planner:
             for txn, each in ranges.items()
             if txn not in held
         ]
-        rivals = [disk for disk in ensemble.at_stake if ensemble.are_rivals(kept, disk)]
+        rivals = ensemble.list_rivals(kept)
         others = (ensemble.trees.list_other_znodes(kept, each) for each in rivals)
         found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
         paths = list(dict.fromkeys(found))
+        extra = sorted({path for each in rivals if not paths for path in list_lacking(each, kept)})
         lacks_logs = kept.snapshot_end < ensemble.unlogged_zxid or any(
             each.kind in MISSING_DATA_DOUBTS for each in result.limitations
         )
@@ -335,4 +362,5 @@ class _Planner:
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
             revived=tuple(ranges[txn] for txn in sorted(self._select_held(kept, *OMITTED))),
+            extra_paths=tuple(map(ensemble.recording.redact_znode_path, extra[:MAX_PATHS])),
         )

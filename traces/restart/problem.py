@@ -15,6 +15,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
 from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.account import DiskReader
+from zabcheck.traces.disks.gaps import mark_gaps
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.redaction import RedactedRecording
@@ -23,8 +24,7 @@ from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.gaps import mark_gap
-from zabcheck.traces.restart.older_snapshots import find_lost_znodes
+from zabcheck.traces.restart.lost_znodes import find_better_tree
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
@@ -61,6 +61,8 @@ class RestartProblem:
     ranges: Mapping[Txn, ZxidRange]
     # The `ranges` on each of the `disks`, and on those of the ensemble.
     histories: Mapping[Disk, frozenset[Txn]]
+    # Whether a log has records that no server loads, or that a snapshot is only assumed to include.
+    may_hide_records: bool = False
 
     @property
     def can_search(self) -> bool:
@@ -93,26 +95,19 @@ class StoppedEnsemble:
         trees = None if trees and trees.differences and isinstance(recording, RedactedRecording) else trees
         self.trees, self.epochs = TreeComparer(found.values(), trees), Epochs(recording, histories)
         self.replicas = self.trees.compare(found.values())
-        verified = () if self.replicas.is_diverged else self.replicas.verified_snapshots
-        found = {
-            sid: disk if sid in verified else mark_gap(disk, found.values()) for sid, disk in found.items()
-        }
+        found = mark_gaps(found, self.replicas)
         marked = self.trees.mark_incomplete(found.values(), what_if)
         self.found = {sid: marked[disk] for sid, disk in found.items()}
         folders = read_copies(self.reader, self.found)
-        if needed := Copies(folders, [*self.found.values()], self.epochs).needed:
-            marked = self.trees.mark_incomplete([*self.found.values(), *needed], what_if)
+        needed = Copies(folders, [*self.found.values()], self.epochs).needed
+        # The disks with older snapshots, where those give better trees.
+        self.older = [*filter(None, self._list_better_trees(needed, [*self.found.values(), *folders]))]
+        if needed or self.older:
+            marked = self.trees.mark_incomplete([*self.found.values(), *needed, *self.older], what_if)
+            self.older = [marked[disk] for disk in self.older if marked[disk].is_sound]
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
-        self.older: list[Disk] = []  # the damaged disks, each with a snapshot from before its damage
-        confirmed = self.replicas.agreeing_servers
-        self.found |= {
-            sid: self._check_own_history(disk) for sid, disk in self.found.items() if sid not in confirmed
-        }
-        folders = {
-            self._check_own_history(copy) if copy in needed else copy: name for copy, name in folders.items()
-        }
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)
@@ -135,16 +130,20 @@ class StoppedEnsemble:
     def sources(self) -> list[Disk]:
         return list_sources(self)
 
-    def _check_own_history(self, disk: Disk) -> Disk:
-        """Return the disk with the damage that its own older files show."""
-        own = disk.repaired or disk
-        if not (own.is_sound and (found := find_lost_znodes(self.reader, own))):
-            return disk
-        lost, older = found
-        self.older.append(older)
-        self.trees.clear(older)
-        self._incomplete.add(disk.snapshot)
-        return disk.add_damage(lost)
+    def _list_better_trees(self, copies: Sequence[Disk], supplied: Sequence[Disk]) -> Iterator[Disk | None]:
+        """Yield `find_better_tree` of the sound disks and copies. Of those with equal trees, the newest suffices."""
+        disks = {sid: disk.repaired or disk for sid, disk in self.found.items()}
+        agreeing = [
+            disks.pop(sid) for sid in self.replicas.agreeing_servers if sid in disks and disks[sid].is_sound
+        ]
+        newest = sorted(agreeing, key=lambda disk: (disk.current_epoch, disk.last_zxid))[-1:]
+        pool = [disk.repaired or disk for disk in supplied]
+        for disk in (*newest, *disks.values(), *copies):
+            yield find_better_tree(self.reader, disk, pool) if disk.is_sound else None
+
+    def list_rivals(self, disk: Disk) -> list[Disk]:
+        """Return the supplied trees with other data than this one."""
+        return [each for each in (*self.at_stake, *self.older) if self.are_rivals(disk, each)]
 
     def _list_filled(self) -> Iterator[tuple[int, Disk]]:
         """Yield each server whose only damage is a gap, with a source that has the gap and all that follows it."""
@@ -170,7 +169,7 @@ class StoppedEnsemble:
 
     @cached_property
     def _has_conflict(self) -> bool:
-        return self.are_in_conflict(self.at_stake)
+        return self.are_in_conflict([*self.at_stake, *self.older])
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
         return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
@@ -233,7 +232,9 @@ class StoppedEnsemble:
             )
             bounds = abstraction.build_bounds(starting) | {"first": frozenset(self.first)}
         histories = {disk: frozenset(txns) for disk, txns in abstraction.histories.items()}
-        return RestartProblem(result, bounds, disks, abstraction.range_by_txn, histories)
+        return RestartProblem(
+            result, bounds, disks, abstraction.range_by_txn, histories, abstraction.may_hide_records()
+        )
 
     def _find_obstacles(
         self, disks: Mapping[int, Disk], *, has_data: bool, is_strict: bool
@@ -267,6 +268,20 @@ class StoppedEnsemble:
         )
         return (conflict,) if conflict else ()
 
+    def _list_later_files(self) -> Iterator[Doubt]:
+        """Yield a doubt for each disk or copy that shows a transaction after all readable ones."""
+        for disk in (*self.supplied, *self.copies.folders):
+            # The name of a disk's invalid snapshot is weighed by `list_limitations`.
+            zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
+            epoch = get_epoch(zxid)
+            is_read = any(
+                zxid <= each.last_zxid for each in self.at_stake if get_epoch(each.last_zxid) == epoch
+            )
+            whole = (each for each in self.at_stake if each.is_whole)
+            if zxid > disk.last_zxid and not (is_read or self.epochs.is_established_after(epoch, whole)):
+                place = self.copies.folders.get(disk, f"server {disk.server}")
+                yield Doubt(DoubtKind.LATER_FILE, detail=f"transaction {zxid:#x} of {place}")
+
     def _list_limitations(
         self, disks: Mapping[int, Disk], abstraction: _Abstraction, *, has_copies: bool
     ) -> Iterator[Doubt]:
@@ -283,12 +298,21 @@ class StoppedEnsemble:
                 Doubt(DoubtKind.LATER_COPY, (copy.server,), copies.folders[copy])
                 for copy in islice(rivals, 1)
             )
+        for older in () if has_copies else self.older:
+            if lacking := [disk.server for disk in self.list_starting(disks) if self.are_rivals(disk, older)]:
+                yield Doubt(
+                    DoubtKind.LOST_ZNODES, tuple(lacking), older.snapshot.name if older.snapshot else ""
+                )
+                break
         if (probed := max(self.epochs.probed_commits, default=0)) > self.last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)
         found = self.found | dict(self._list_filled()) | copies.completed if has_copies else self.found
-        yield from list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)
+        doubts = [*list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)]
+        yield from doubts
+        if all(each.kind is not DoubtKind.UNSEEN_COMMITS for each in doubts):
+            yield from islice(self._list_later_files(), 1)
         members = self.recording.list_members()
         unused = [
             sid
@@ -367,6 +391,13 @@ class _Abstraction:
             faulty_releases=disk.recovery.faulty_releases,
             failure=disk.recovery.failure,
             lacks_logs=disk.lacks_logs or self._found[disk.server].lacks_logs,
+        )
+
+    def may_hide_records(self) -> bool:
+        runs = [run for disk in self._found.values() for run in disk.runs]
+        unheld = (span for span in self._ranges.spans if span.txn not in self.range_by_txn)
+        return any(run.first <= span.last <= run.last for span in unheld for run in runs) or bool(
+            self.find_unlinked()
         )
 
     def find_unlinked(self) -> set[int]:

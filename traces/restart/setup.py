@@ -92,8 +92,10 @@ def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
         *(str(PurePosixPath(each).parent) for folders in files.disks.values() for each in folders),
     }
     for path in map(PurePosixPath, files.unrecognized):
-        if RENAMED_PATTERN.search(path.name) or (
-            ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes))
+        if (
+            str(path) in files.renamed_data
+            or RENAMED_PATTERN.search(path.name)
+            or (ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes)))
         ):
             yield Doubt(DoubtKind.UNREAD_DATA, detail=str(path))
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from itertools import product
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import make_zxid
+from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.restart.combined import combine
-from zabcheck.traces.restart.gaps import may_fill_gap
-from zabcheck.traces.restart.older_snapshots import list_older_disks
 
 if TYPE_CHECKING:
     from zabcheck.traces.disks.account import Disk
@@ -15,27 +16,39 @@ if TYPE_CHECKING:
 
 def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
     """Return the sound disks and copies, and sound snapshots with the logs whose end only another tree has."""
-    disks = [disk for disk in (*ensemble.repaired.values(), *ensemble.copies.needed) if disk.last_zxid]
-    newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid))
+    supplied = [*ensemble.repaired.values(), *ensemble.copies.folders]
+    names = {
+        file.name for disk in supplied for file in disk.files
+    }  # without those that a what-if option removes
+    older = (disk for disk in ensemble.older if names.issuperset(file.name for file in disk.files))
+    disks = [
+        disk for disk in (*ensemble.repaired.values(), *ensemble.copies.needed, *older) if disk.last_zxid
+    ]
+    newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid, -disk.last_zxid))
     spare = [copy for copy in ensemble.copies.folders if not ensemble.found[copy.server].recovery.damage]
-    spare += [older for older in ensemble.older if any(older.snapshot in disk.files for disk in disks)]
     sources = [disk for disk in disks if disk.is_sound]
-    accused = {each.server for each in ensemble.replicas.digest_mismatches if not each.may_be_leaders}
-    for disk in [each for each in sources if each.server in accused and each.mismatch]:
-        matching = (older for older in list_older_disks(ensemble.reader, disk) if not older.mismatch)
-        sources += filter(None, [next(matching, None)])
-    for disk in sorted(disks, key=lambda disk: -disk.last_zxid):
+    for disk in sorted(disks, key=lambda disk: (-disk.last_zxid, not disk.is_whole)):
         equals = [each for each in sources if each.last_zxid == disk.last_zxid]
         unlogged = ensemble.unlogged_zxid * (disk.last_zxid == ensemble.last_zxid)
-        bases = (
-            base
-            for base in newest + spare * (not equals)
-            if base not in equals
-            and (base.snapshot_end <= disk.last_zxid or base.snapshot_end == unlogged)
-            and all(_may_be_better(base, each, ensemble) for each in equals)
-        )
-        sources += filter(None, [combine(ensemble.reader, disk, bases)])
+        for base in newest + spare * (not equals):
+            if (
+                base not in equals
+                and (base.snapshot_end <= disk.last_zxid or base.snapshot_end == unlogged)
+                and (not disk.is_sound or _shares_history(base, disk))
+                and all(_may_be_better(base, each, ensemble) for each in equals)
+                and (combined := combine(ensemble.reader, disk, base, supplied))
+            ):
+                equals.append(combined)
+                sources.append(combined)
     return sources
+
+
+def _shares_history(base: Disk, disk: Disk) -> bool:
+    """Return whether a record or an epoch links two sound disks. With different trees, they may have two histories."""
+    return any(run.first == make_zxid(base.current_epoch) + 1 > base.last_zxid for run in disk.runs) or any(
+        max(one.first, other.first, base.covered_zxid) <= min(one.last, other.last)
+        for one, other in product(base.runs, disk.runs)
+    )
 
 
 def _may_be_better(disk: Disk, kept: Disk, ensemble: StoppedEnsemble) -> bool:

@@ -12,6 +12,7 @@ from functools import cache, partial
 from itertools import count
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
+from zlib import crc32
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, PENDING_EPOCH
 from zabcheck.formats.streams.source import CHUNK_SIZE
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 CHECKSUM_DIGITS = 16
+OLD_NAME_DIGITS = 5
 
 
 class UnknownFoldersError(Exception):
@@ -130,12 +132,12 @@ class StepWriter:
         }
 
     def _truncate(self, sid: int, disk: Disk, folder: str) -> Iterator[Operation]:
-        for name, size in filter(None, (disk.overlap, disk.cut)):
+        for name, size in filter(None, (*disk.cuts, disk.cut)):
             yield Operation(
                 sid,
                 format_path(self._require_folders(sid).logs / folder / get_server_name(name)),
                 size=size,
-                is_partial=bool(disk.overlap),
+                is_partial=bool(disk.cuts),
             )
 
     def _repair(self, sid: int, disk: Disk, folder: str, epoch: int) -> Iterator[Operation]:
@@ -196,10 +198,13 @@ class StepWriter:
         recording = self._ensemble.recording
         known = (*recording.files.disks.get(sid, ()), *recording.files.empty_folders.get(sid, ()))
         used = {part for folder in known for part in PurePosixPath(folder).parts}
-        old = next(
-            name for n in count(self._ensemble.last_epoch) if (name := f"{DATA_FOLDER}.old{n}") not in used
+        found, disks = self._ensemble.found[sid], self._ensemble.found.values()
+        # The recording may omit the folders of earlier plans, so the name depends on the disks and on the change.
+        state = repr(
+            (checksum, [(each.last_zxid, sorted(file.basename for file in each.files)) for each in disks])
         )
-        found = self._ensemble.found[sid]
+        number = crc32(state.encode()) % 10**OLD_NAME_DIGITS
+        old = next(name for n in count(number) if (name := f"{DATA_FOLDER}.old{n}") not in used)
         epoch = max(self._ensemble.last_epoch, found.current_epoch, disk.current_epoch) if checksum else None
         rename = partial(Operation, sid, checksum=checksum, max_epoch=epoch)
         for parent, names in self._split(sid, (file.basename for file in found.files)).items():

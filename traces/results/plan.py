@@ -91,6 +91,8 @@ class Loss:
     """Always empty: the steps have any start order that avoids a loss."""
     revived: tuple[ZxidRange, ...] = ()
     """The transactions that a choice keeps, although a later epoch may have discarded them."""
+    extra_paths: tuple[str, ...] = ()
+    """If no znode is lost: the first ones that a choice keeps, although another tree lacks them."""
 
 
 @dataclass(frozen=True)
@@ -144,6 +146,8 @@ class RecoveryPlan:
     """If `procedure` needs a start order: steps after which the servers may start together."""
     ignored_copies: tuple[str, ...] = ()
     """The copies whose end a later established epoch omits."""
+    has_earlier_loss: bool = False
+    """Whether commits were lost that a disk may still have, although no server loads them."""
 
     def map_paths(self, convert: Callable[[str], str]) -> RecoveryPlan:
         """Return the plan with converted paths of files."""

@@ -123,6 +123,7 @@ class DoubtKind(StrEnum):
     FAULTY_START = "faulty start"
     UNKNOWN_OPERATION = "unknown operation"
     DAMAGED_TREE = "damaged tree"
+    LOST_ZNODES = "lost znodes"
     GAP = "gap"
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"
@@ -130,16 +131,18 @@ class DoubtKind(StrEnum):
     REPLACED_HISTORY = "replaced history"
     LATER_COPY = "later copy"
     LATER_PROBE = "later probe"
+    LATER_FILE = "later file"
     UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
     HARMFUL_ORDER = "harmful order"
     REJECTED_PLAN = "rejected plan"
+    BACKUP_FIRST = "backup first"
 
 
 # With these, a plan is only a fallback, because files with later commits may exist.
-MISSING_DATA_DOUBTS = (DoubtKind.UNSEEN_COMMITS, DoubtKind.LATER_PROBE)
+MISSING_DATA_DOUBTS = (DoubtKind.UNSEEN_COMMITS, DoubtKind.LATER_PROBE, DoubtKind.LATER_FILE)
 
 
 @dataclass(frozen=True)

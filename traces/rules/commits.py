@@ -181,14 +181,14 @@ class CommitTracker(Rule):
 
     def _list_omitted_tails(self, epoch: Epoch) -> Iterator[Commit]:
         """Yield the commits that the end of one log shows or suggests, if a later epoch omits that end."""
-        disks, upgrades = self._disk_rule.get_final_histories(), self.members.upgrades_sessions
-        for end in self._observations.log_ends.get(epoch, ()):
+        upgrades = self.members.upgrades_sessions
+        for disk, end in self._observations.log_ends.get(epoch, ()):
             if omitting := self._order.find_omitting(end.zxid, epoch.numbering):
-                tail = disks[sid := end.server or 0].list_tail(omitting.zxid, end.zxid)
+                tail = disk.list_tail(omitting.zxid, end.zxid)
                 if used := find_used_session(tail, may_upgrade=upgrades is not False):
                     yield Commit(int(used[0].zxid), used, epoch.numbering, is_independent=False)
                 elif suggests_commit(tail, upgrades_sessions=upgrades):
-                    doubt = LongLogTail(frozenset({sid}), frozenset(), is_disk_replaced=False)
+                    doubt = LongLogTail(frozenset({disk.server}), frozenset(), is_disk_replaced=False)
                     yield Commit(int(end.zxid), (end,), epoch.numbering, is_independent=False, doubt=doubt)
 
     def _find_quorum(

@@ -19,6 +19,7 @@ from zabcheck.traces.event import (
     Applied,
     ElectionBegan,
     FirstProposal,
+    Hex,
     Loaded,
     LogFileOpened,
     Logged,
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base, Record, Snapshot
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.epoch_order import Epoch, EpochOrder
 
 
@@ -213,6 +214,26 @@ class Observations(Rule):
                 if get_counter(zxid) and zxid not in self._synchronized[sid] and not is_copied:
                     yield Observation(int(zxid), Proof.LOGGED, False, sid, entry, inf)
 
+    def _list_earlier_observations(self) -> Iterator[Observation]:
+        """Yield the zxids of probes and the ends of the logs in copies, if a later epoch omits them."""
+        for name, probe in self.context.inventory.served_zxids:
+            zxid, sid = Hex(probe.zxid or 0), probe.server
+            event = Applied(track=f"s{sid}/probe", seq=0, server=sid, wall=probe.time, at=name, zxid=zxid)
+            if self._is_omitted(zxid):
+                yield Observation(int(zxid), Proof.APPLIED, False, sid, event, inf)
+        for disk, end in self._list_omitted_copies():
+            if end.zxid not in self._synchronized[disk.server]:
+                yield Observation(int(end.zxid), Proof.LOGGED, False, disk.server, end, inf)
+
+    def _list_omitted_copies(self) -> Iterator[tuple[DiskHistory, Record]]:
+        for disk in self._disk_rule.list_copies():
+            yield from ((disk, end) for _, end in disk.contiguous_ranges if self._is_omitted(end.zxid))
+
+    def _is_omitted(self, zxid: int) -> bool:
+        """Return whether an epoch omits a transaction. No copy or probe shows which use of a number it belongs to."""
+        order = self._order
+        return bool(get_counter(zxid) and not order.has_reused_numbers and order.find_omitting(zxid, 0))
+
     @cached_property
     def by_epoch(self) -> dict[Epoch, list[Observation]]:
         """The observations of each epoch, highest first. Read it only after the last event."""
@@ -227,18 +248,18 @@ class Observations(Rule):
                 or (each.server, get_epoch(each.zxid), self._removed_to.get(key)) not in self._rejoins
             )
         )
-        observations = (*logged, *self._list_disk_observations())
+        observations = (*logged, *self._list_disk_observations(), *self._list_earlier_observations())
         for each in sorted(observations, key=lambda each: each[:3], reverse=True):
             groups[self._order.find_epoch(each.zxid, each.event, each.server, each.time)].append(each)
         return groups
 
     @cached_property
-    def log_ends(self) -> dict[Epoch, list[Record]]:
+    def log_ends(self) -> dict[Epoch, list[tuple[DiskHistory, Record]]]:
         """The end of each run of records, even if a DIFF brought it. Read it only after the last event."""
-        ends = defaultdict(list)
-        for sid, disk in self._disk_rule.get_final_histories().items():
-            for _, last in disk.contiguous_ranges:
-                ends[self._order.find_epoch(last.zxid, last, sid, inf)].append(last)
+        ends, disks = defaultdict(list), self._disk_rule.get_final_histories().values()
+        finals = ((disk, last) for disk in disks for _, last in disk.contiguous_ranges)
+        for disk, last in (*finals, *self._list_omitted_copies()):
+            ends[self._order.find_epoch(last.zxid, last, disk.server, inf)].append((disk, last))
         return ends
 
     def has_voted_with(self, sid: int, zxid: int) -> bool:

@@ -204,7 +204,8 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         )
 
     plan = plan_recovery(query.ensemble, search_changed, shows_loss)
-    if not restart.is_harmful and any(order.dropped for order in restart.orders) and shows_loss():
+    may_drop = restart.uncompared or any(order.dropped for order in restart.orders)
+    if not restart.is_harmful and may_drop and shows_loss():
         restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
         reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart.limitations, restart.disks))

@@ -12,6 +12,8 @@ if TYPE_CHECKING:
 
 # A higher epoch would set the sign bit of a zxid, and would not fit in ACKEPOCH.
 MAX_EPOCH = 2**31 - 1
+# The first transaction of an ensemble. That of a standalone server is 1.
+FIRST_ZXID = 0x100000001
 
 
 def get_epoch(zxid: int) -> int:

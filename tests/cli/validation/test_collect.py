@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -133,15 +134,25 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
     assert Path("out.tar.gz").stat().st_mode & 0o777 == 0o600
 
 
-def test_notes_the_folders_that_were_set_aside(zabcheck, hosts):
-    (hosts / "zk1/data/version-2.bak").mkdir()
-    (hosts / "zk2/txn log/version-2").rename(hosts / "zk2/txn log/version-2_old")
-    (hosts / "zk3/data/version-2.new-zabcde").mkdir()
+def test_collects_the_folders_that_were_set_aside(zabcheck, hosts):
+    for folder in ("zk1/data", "zk1/txn log"):
+        (hosts / folder / "version-2").rename(hosts / folder / "version-2 old")
+    shutil.copytree(hosts / "zk3/data/version-2", hosts / "zk3/data/version-2.new-zabcde")
     (hosts / "zk3/data/version-2.txt").touch()
+    assert zabcheck("collect", *MEMBERS, *OPTIONS).status == 0
+    copies = {name: content for name, content in read_archive().items() if re.search("version-2[^/]", name)}
+    assert copies == {f"s1/version-2 old/{name}": content for name, content in DATA_FILES.items()}
+
+
+def test_only_notes_those_folders_on_a_server_that_serves(zabcheck, hosts):
+    shutil.copytree(hosts / "zk1/data/version-2", hosts / "zk1/data/version-2.bak")
+    (hosts / "zk1/filter").write_text(
+        'send() { case $* in */dev/tcp*) "$@" | sed "s/^# failed.*/Mode: leader/" ;; *) exec "$@" ;; esac; }'
+    )
     outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
-    assert (outcome.status, outcome.out.count("Note:")) == (0, 2)
-    for folder in ("zk1: './data/version-2.bak'", "zk2: './txn log/version-2_old'"):
-        assert f"Note: {folder} is not collected, and may have later data" in " ".join(outcome.out.split())
+    note = "Note: zk1: './data/version-2.bak' is not collected, and may have later data"
+    assert (outcome.status, note in " ".join(outcome.out.split())) == (0, True)
+    assert not any(".bak" in name for name in read_archive())
 
 
 def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):

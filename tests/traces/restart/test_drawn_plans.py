@@ -13,17 +13,18 @@ from tests.traces.restart.drawn.trial import Trial
 
 TAIL = 0x100000002
 NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
+WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 20348, 30113)
 
 
 @pytest.mark.parametrize(
     "seed",
     [
         pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
-        for n in (*range(14), 149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 30113)
+        for n in (*range(14), *WITHOUT_FEATURES, 50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138)
     ],
 )
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
-    trial = Trial(seed, tmp_path).run()
+    trial = Trial(seed, tmp_path, has_features=seed not in WITHOUT_FEATURES).run()
     assert not trial.faults, trial.events
 
 

@@ -7,7 +7,8 @@ import subprocess
 import pytest
 
 from tests.compatibility.plan_client import change_files
-from tests.traces.restart.ensembles import Server, format_config, write_ensemble, zxids
+from tests.traces.replica_files import write_file
+from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_layouts import arrange
 from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck.reports.commands.plan import serialize_plan
@@ -82,11 +83,30 @@ def test_a_stop_between_two_renames(renames, view, homes, tmp_path):
 
 
 def test_a_name_that_the_recording_does_not_show_to_be_in_use(homes):
-    steps = request_steps(homes[1].parent)
+    steps, before = request_steps(homes[1].parent), read_disk(homes[1])
     (taken := homes[1] / steps[2]["operations"][0]["target"]).mkdir()
-    before = read_disk(homes[1])
-    finish(steps, homes)
-    assert ([*taken.iterdir()], read_disk(homes[1], f"{taken.name}+")) == ([], before)
+    with pytest.raises(subprocess.CalledProcessError):
+        finish(steps, homes)
+    assert ([*taken.iterdir()], read_disk(homes[1])) == ([], before)
+    finish(request_steps(homes[1].parent), homes)
+
+
+@pytest.mark.parametrize("has_folder", [True, False])
+def test_repeated_steps_keep_the_new_writes_of_a_standalone_server(has_folder, tmp_path, capfd):
+    home = write_ensemble(tmp_path, [Server(files={"snapshot.0": SNAPSHOT})], "dataDir=.\n") / "s1"
+    write_file(backup := tmp_path.with_name(f"{tmp_path.name}-backup"), "snapshot.0", SNAPSHOT)
+    write_file(backup, "log.1", encode_log(zxids(0, 3)))
+    plan = serialize_plan(check(tmp_path, restore={1: backup}).plan)
+    steps = next(iter(plan["choices"]), plan)["steps"]
+    if not has_folder:
+        shutil.rmtree(home / "version-2")
+    for step in steps:
+        change_files(step, {1: home})
+    written = write_file(home, "log.4", encode_log(zxids(0, 5, 4)))
+    change_files(steps[1], {1: home})
+    with pytest.raises(subprocess.CalledProcessError):
+        change_files(steps[2], {1: home})
+    assert (written.exists(), "this step is done" in capfd.readouterr().err) == (True, True)
 
 
 def test_a_program_that_renames_by_itself(homes):

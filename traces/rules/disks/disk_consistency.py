@@ -319,6 +319,9 @@ class DiskConsistencyRule(Rule):
         """Return each server's history at the end of the recording, ignoring named earlier copies."""
         return {history.server: history for history in self._histories if not history.image.name}
 
+    def list_copies(self) -> list[DiskHistory]:
+        return [history for history in self._histories if history.image.name]
+
     def _on_image(self, event: Image) -> None:
         """Start a new history for the disk image that follows on this track."""
         history = DiskHistory(event.server or 0, event)

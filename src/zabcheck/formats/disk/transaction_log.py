@@ -16,6 +16,7 @@ from __future__ import annotations
 import re
 import sys
 from collections import deque
+from contextlib import suppress
 from dataclasses import dataclass
 from struct import Struct
 from typing import TYPE_CHECKING, cast
@@ -227,6 +228,17 @@ def read_without_torn_record(source: Source) -> bytes | None:
     _, length = RECORD_PREFIX.unpack(rest[: RECORD_PREFIX.size].ljust(RECORD_PREFIX.size, b"\0"))
     size = RECORD_PREFIX.size + (length + 1 if 0 <= length <= MAX_BUFFER_SIZE else 0)
     return intact if 0 < len(rest) <= size and not list(_find_valid_records(rest)) else None
+
+
+def find_last_intact_zxid(source: Source) -> int:
+    """Return the zxid of the last valid record near the end of a log, whatever damage precedes it, or 0."""
+    with suppress(UnreadableError), source.open() as stream:
+        end = stream.read().rstrip(b"\0")[-MAX_SCAN_BYTES // 4 :]
+        offsets = _find_valid_records(end)
+        return max(
+            (int(TXN_HEADER.unpack_from(end, each + RECORD_PREFIX.size)[2]) for each in offsets), default=0
+        )
+    return 0
 
 
 def _read_at_least(stream: BinaryIO, data: bytes, min_size: int) -> bytes:

@@ -9,6 +9,8 @@ from tests.traces.zookeeper_files import log
 
 VICTIM = "/victim"  # the first transaction creates it, and a wrong replica lacks it
 DAMAGE = ("wipe", "restore", "old copy", "moved logs", "empty log", "torn log", "epoch file")
+# By name, the share of the seeds that have it. They use a second random sequence, so a seed keeps its history.
+FEATURES = {"no digests": 0.25, "fuzzy snapshots": 0.4, "lost logs": 0.25, "spreading damage": 0.2}
 
 
 @dataclass
@@ -40,13 +42,16 @@ class Disk:
 class Ensemble:
     """The ground truth. The oracle uses it to relate the zxids that it finds in files."""
 
-    def __init__(self, random, size):
-        self.random, self.quorum, self.writer = random, size // 2 + 1, Leader()
+    def __init__(self, random, size, second=None):
+        self.features = {name for name, share in FEATURES.items() if second and second.random() < share}
+        self.random, self.second, self.quorum = random, second, size // 2 + 1
+        self.writer = Leader(has_digests="no digests" not in self.features)
+        self.committed, self.lags = set(), {}  # by snapshot: the transactions that enter it
         self.disks = {sid: Disk() for sid in range(1, size + 1)}
         self.histories = {0: frozenset()}  # by zxid: the transactions up to it
         self.trees = dict(self.writer.trees)  # by zxid: the right tree
         self.bases = {}  # by epoch: the last zxid of its initial history
-        self.established, self.backups, self.copies, self.events = set(), [], {}, []
+        self.established, self.backups, self.copies, self.events = set(), [], {}, sorted(self.features)
         self.is_split, self.has_damage = random.random() < 0.4, False
 
     def omits(self, epoch, zxid):
@@ -80,7 +85,8 @@ class Ensemble:
         disk.snapshots = {zxid: each for zxid, each in disk.snapshots.items() if zxid in history}
         missing = sorted(self.histories[leader.last] - self.histories[disk.last])
         disk.last = leader.last
-        if not disk.snapshots or (missing and not leader.is_wrong and self.random.random() < 0.2):
+        is_snap = not disk.snapshots or (missing and not leader.is_wrong and self.random.random() < 0.2)
+        if is_snap or (leader.is_wrong and disk is not leader and "spreading damage" in self.features):
             disk.take_snapshot(leader.is_wrong)
         else:
             disk.logs[-1] += missing
@@ -115,21 +121,41 @@ class Ensemble:
             if leader.last and random.random() < 0.25:
                 members = members[:1] + random.sample(members[1:], max(len(members) - 2, 0))
             zxid = self.propose(leader)
+            self.committed |= {zxid} if len(members) >= self.quorum else set()
             for sid in members:
                 (disk := self.disks[sid]).append(zxid)
                 if len(members) >= self.quorum and random.random() < 0.15:
                     turns_wrong = random.random() < 0.08 and not any(d.is_wrong for d in self.disks.values())
+                    turns_wrong |= "spreading damage" in self.features and self.second.random() < 0.5
                     self.events += [f"{sid} loses {VICTIM} at {zxid:#x}"] * turns_wrong
                     disk.take_snapshot(disk.is_wrong or turns_wrong)
                     if random.random() < 0.3:
                         disk.purge(random.randint(1, 3))
             self.backups.append(deepcopy(self.disks))
 
+    def build_tree(self, zxid, is_wrong):
+        return {path: node for path, node in self.trees[zxid].items() if not is_wrong or path != VICTIM}
+
+    def find_end(self, disk, zxid):
+        """Return the last transaction that a server has applied while it wrote a snapshot."""
+        if "fuzzy snapshots" not in self.features:
+            return zxid
+        lag = self.lags.setdefault(zxid, self.second.randrange(4))
+        applied = self.committed & {each for log in disk.logs for each in log}
+        return next(end for end in range(zxid, zxid + 4) if end == zxid + lag or end + 1 not in applied)
+
     def encode(self, disk):
         files = {"currentEpoch": b"%d" % disk.current, "acceptedEpoch": b"%d" % disk.accepted}
         for zxid, is_wrong in disk.snapshots.items():
-            tree = {path: node for path, node in self.trees[zxid].items() if not is_wrong or path != VICTIM}
-            files[f"snapshot.{zxid:x}"] = encode_snapshot(tree, (zxid, compute_digest(tree)))
+            tree = last = self.build_tree(zxid, is_wrong)
+            if (end := self.find_end(disk, zxid)) > zxid:
+                # The traversal passes the root and some znodes before the writes, and the others after them.
+                last, passed = self.build_tree(end, is_wrong), sorted(tree)[: zxid % 3 * len(tree) // 2]
+                tree = {path: node for path, node in last.items() if path in tree or not passed} | {
+                    path: tree[path] for path in passed
+                }
+            digest = (end, compute_digest(last)) if self.writer.has_digests else None
+            files[f"snapshot.{zxid:x}"] = encode_snapshot(tree, digest)
         return files | {
             f"log.{each[0]:x}": log(*map(self.writer.records.get, each)) for each in disk.logs if each
         }
@@ -160,6 +186,9 @@ class Ensemble:
             files |= random.choice(
                 [{}, {name: b""}, {name: b"%d" % random.randrange(max(disk.last >> 32, 1))}]
             )
+        elif "lost logs" in self.features and logs[1:] and self.second.random() < 0.7:
+            del files[lost := self.second.choice(logs[:-1][-2:])]
+            damage = f"loses {lost}"
         self.events += [f"{sid}: {damage}"] * bool(damage)
         self.has_damage |= damage not in (None, "old copy")
 
@@ -179,8 +208,8 @@ class Ensemble:
             (home / name).write_bytes(content)
 
 
-def draw_ensemble(random, hosts):
-    ensemble = Ensemble(random, size := 5 if random.random() < 0.12 else 3)
+def draw_ensemble(random, hosts, second=None):
+    ensemble = Ensemble(random, size := 5 if random.random() < 0.12 else 3, second)
     for epoch in range(1, random.randint(2, 5)):
         ensemble.run_epoch(epoch)
     damaged = random.sample(sorted(ensemble.disks), random.choice([0, 1, 1, size // 2 + 1, size - 1, size]))

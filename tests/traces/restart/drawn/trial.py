@@ -43,8 +43,9 @@ def collect(hosts, recording):
 
 
 class Trial:
-    def __init__(self, seed, folder):
+    def __init__(self, seed, folder, *, has_features=True):
         self.random, self.folder = Random(seed), folder
+        self.second = Random(f"features {seed}") if has_features else None
         self.answers, self.faults, self.events = [], [], []
         for name, script in SHIMS.items():
             (shim := folder / "shims" / name / name).parent.mkdir(parents=True)
@@ -128,8 +129,8 @@ class Trial:
             any(self.perform(hosts, *each) for each in operations[count:])
 
     def run(self):
-        truth = draw_ensemble(self.random, hosts := self.folder / "first")
-        self.events, self.answers = truth.events, [f"{len(truth.disks)} voters"]
+        truth = draw_ensemble(self.random, hosts := self.folder / "first", self.second)
+        self.events, self.answers = truth.events, [f"{len(truth.disks)} voters", *truth.features]
         plan = self.ask("first", hosts, hosts, oracle := Oracle(truth, hosts))
         procedures = filter(None, [plan, plan.get("alternative"), *plan["choices"]])
         if not self.faults and (changes := list(filter(None, map(list_operations, procedures)))):

@@ -1,0 +1,219 @@
+"""Writes that a plan or a start could drop, although no comparison of logs at a common zxid shows them."""
+
+import shutil
+
+import pytest
+
+from tests.compatibility.plan_client import change_files
+from tests.traces.disks.test_only_copies import without
+from tests.traces.replica_files import Leader, write_file
+from tests.traces.restart.drawn.loader import Image
+from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
+from tests.traces.restart.test_fates import LATER, add_copy, write_parts
+from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.rules.test_replicas import create_nodes
+from zabcheck import validate
+from zabcheck.reports.commands.plan import serialize_plan
+from zabcheck.reports.text.plan import list_plan_fields
+from zabcheck.traces.results.advice import AdviceKind
+
+both = pytest.mark.parametrize("has_digests", [True, False])
+
+
+def carry_out(folder):
+    """Follow the plan or its first choice, and return the tree that each server then loads."""
+    for path in folder.glob("*/zoo.cfg"):
+        path.write_text(format_config((1, 2, 3)).replace("/data", "."))
+    plan, homes = serialize_plan(check(folder).plan), {sid: folder / f"s{sid}" for sid in (1, 2, 3)}
+    assert not plan["doubts"]
+    for step in next(iter(plan["choices"]), plan["alternative"] or plan)["steps"]:
+        change_files(step, homes)
+    return [Image(home.glob("version-2/*")).tree for home in homes.values()]
+
+
+def get_data(leader):
+    return {path: node.data for path, node in leader.tree.items()}
+
+
+def probe(folder, zxid, name="srvr.txt", **modes):
+    day = 2 if name == "srvr.txt" else 1
+    for home, mode in modes.items():
+        answer = (
+            f"Zookeeper version: 3.8.0\nZxid: {zxid:#x}\nMode: {mode}"
+            if mode
+            else "# failed: Connection refused"
+        )
+        (folder / home / name).write_text(f"# srvr at 2026-01-0{day} 12:00:00 +0000\n{answer}\n")
+
+
+@both
+@pytest.mark.parametrize("is_create_logged", [True, False])
+def test_a_znode_that_all_trees_have_lost_returns_from_an_older_snapshot(
+    is_create_logged, has_digests, tmp_path
+):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/lost", "/a")
+    second = create_nodes(leader, "/b", "/c")
+    write_parts(tmp_path, leader, (0, first, second) if is_create_logged else (first[-1], second))
+    expected, tree = get_data(leader), without(leader.tree, "/lost")
+    leader.tree = leader.trees[second[-1]] = tree
+    later = create_nodes(leader, "/d")
+    for sid in (1, 2, 3):
+        leader.write_snapshot(tmp_path / f"s{sid}", second[-1])
+        leader.write_log(tmp_path / f"s{sid}", later)
+    result = check(tmp_path)
+    assert result.verdict == "incomplete"
+    assert [each.loss.extra_paths for each in result.plan.choices] == [("/lost",)] * (not is_create_logged)
+    assert carry_out(tmp_path) == [expected | {"/d": b"data"}] * 3
+
+
+@both
+def test_a_gap_that_all_disks_share_is_no_pass(has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c")
+    leader.start_epoch(first[-1])
+    second = create_nodes(leader, "/d", "/e")
+    for name, logged in (("whole", first), ("gap", first[:1])):
+        write_parts(tmp_path / name, leader, *[(0, logged, second)] * 3)
+    assert (check(tmp_path / "whole").verdict, check(tmp_path / "gap").verdict) == ("holds", "incomplete")
+    for name in ("whole", "gap"):
+        probe(tmp_path / name, second[-1], s1="leader", s2="follower", s3="follower")
+    outcome = validate(tmp_path / "gap")
+    assert (validate(tmp_path / "whole").status, outcome.status) == ("healthy", "inconclusive")
+    assert [each.resumes_at for each in outcome.recoveries] == second[:1] * 3
+
+
+def test_each_disk_has_lost_another_log(tmp_path):
+    leader = Leader()
+    logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]
+    write_parts(tmp_path, leader, (0, logs[0]), (0, logs[1], logs[3]), (0, logs[2], logs[3]))
+    assert carry_out(tmp_path) == [get_data(leader)] * 3
+
+
+@both
+@pytest.mark.parametrize("has_discarded", [True, False])
+def test_a_disk_that_skips_an_epoch_is_not_copied_over_purged_ones(has_discarded, has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/discarded")
+    leader.start_epoch(first[0])
+    leader.start_epoch(leader.commit(leader.set_data("/a", b"acknowledged")))
+    third = [leader.commit((-1, bytes(4))) for _ in range(2)]
+    write_parts(tmp_path, leader, *[(third[0], third)] * 2, (0, first[: 1 + has_discarded], third))
+    assert carry_out(tmp_path) == [get_data(leader)] * 3
+
+
+def test_two_histories_whose_logs_are_adjacent_are_not_joined(tmp_path):
+    one, other = leaders = Leader(), Leader()
+    for leader, path in zip(leaders, ("/a", "/b"), strict=True):
+        first = [*create_nodes(leader, "/a", "/b"), leader.commit(leader.set_data(path, b"own"))]
+    later = create_nodes(one, "/c")
+    write_parts(tmp_path, one, *[(first[-1], later)] * 2)
+    other.write_snapshot(tmp_path / "s3", 0)
+    other.write_log(tmp_path / "s3", first)
+    plan = check(tmp_path).plan
+    assert (plan.procedure, [each.snapshot_source for each in plan.choices]) == (None, [None, None])
+
+
+CHANGES = {"create": ("create", "/p/old"), "data": ("set_data", "/p", b"old")}
+
+
+def write_unlinked(folder, change, *, is_kept):
+    """Server 3 has stopped after a write. The others have purged their logs of that epoch."""
+    first = create_nodes(leader := Leader(), "/p", "/q")
+    first.append(leader.commit(getattr(leader, change[0])(*change[1:])))
+    leader.start_epoch(first[-1] if is_kept else first[-2])
+    if is_kept and change[0] == "create":
+        leader.commit(leader.delete(change[1]))
+    later = create_nodes(leader, "/p/new", "/r", "/s")
+    write_parts(folder, leader, *[(later[1], later[1:])] * 2, (0, first))
+    return later[-1]
+
+
+@pytest.mark.parametrize("change", CHANGES.values(), ids=CHANGES)
+def test_the_trees_show_a_write_that_the_others_lack_if_no_log_links_them(change, tmp_path):
+    for name in ("kept", "omitted"):
+        last = write_unlinked(tmp_path / name, change, is_kept=name == "kept")
+    kept, omitted = check(tmp_path / "kept"), check(tmp_path / "omitted")
+    assert (kept.verdict, omitted.verdict) == ("holds", "incomplete")
+    assert (omitted.plan.choices[0].source, omitted.plan.choices[0].loss.paths) == (1, change[1:2])
+    for name in ("kept", "omitted"):
+        probe(tmp_path / name, last, s1="leader", s2="follower", s3=None)
+    outcome = validate(tmp_path / "omitted")
+    assert (validate(tmp_path / "kept").status, outcome.status) == ("healthy", "inconclusive")
+    assert (outcome.advice.kind, outcome.advice.peers) == (AdviceKind.COMPARE_BEFORE_START, (3,))
+
+
+def test_such_a_copy_is_named(tmp_path):
+    write_unlinked(tmp_path, CHANGES["create"], is_kept=False)
+    copy = (tmp_path / "s3/version-2").rename(tmp_path / "s3/version-2.bak")
+    shutil.copytree(tmp_path / "s1/version-2", tmp_path / "s3/version-2")
+    assert check(tmp_path).plan.ignored_copies == (str(copy),)
+
+
+@pytest.mark.parametrize("place", ["disk", "copy"])
+def test_records_after_a_wrong_checksum_leave_only_a_fallback(place, tmp_path):
+    damaged = Server(ALL, 1, files={"log.100000001": (log := bytearray(encode_log(ALL)))})
+    log[log.index(SOME[1].to_bytes(8)) + 9] ^= 1
+    folder = write_ensemble(
+        tmp_path / "r", [Server(SOME, 1)] * 2 + [damaged if place == "disk" else Server(SOME, 1)]
+    )
+    result = check(add_copy(folder, 3, damaged) if place == "copy" else folder)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["later file"])
+    assert [each.loss.after for each in result.plan.choices] == SOME[-1:]
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "doubt"),
+    [
+        ("lost+found/#1234", encode_log(zxids(1, 12, 10)), "unread data"),
+        ("zk.snap", SNAPSHOT, "unread data"),
+        ("version-2.bak/snapshot.10000000c", SNAPSHOT[:-9], "later file"),
+    ],
+    ids=["log", "snapshot", "cut snapshot"],
+)
+def test_a_file_that_may_have_later_data_is_no_pass(name, content, doubt, tmp_path):
+    folder = add_copy(write_ensemble(tmp_path / "r", [Server(ALL, 1)] * 3), 1, Server(SOME, 1))
+    (folder / "s1" / name).parent.mkdir(exist_ok=True)
+    (folder / "s1" / name).write_bytes(content)
+    result = check(folder)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", [doubt])
+
+
+@pytest.mark.parametrize(
+    ("evidence", "status"),
+    [
+        (None, "healthy"),
+        ("follower", "data loss"),
+        ("read-only", "healthy"),
+        (2, "data loss"),
+        (3, "healthy"),
+    ],
+)
+def test_an_earlier_probe_or_a_copy_shows_that_an_omitted_tail_was_committed(evidence, status, tmp_path):
+    """The tail is on server 3, so its own copy adds no acknowledgment."""
+    files = {"log.100000001": encode_log(LATER), "log.200000001": None}
+    folder = write_ensemble(tmp_path / "r", [Server(LATER, 2, files=files)] * 2 + [Server(ALL, 1)])
+    probe(folder, LATER[-1], s1="leader", s2="follower", s3=None)
+    if isinstance(evidence, str):
+        probe(folder, ALL[-1], "srvr-before.txt", s3=evidence)
+    elif evidence:
+        add_copy(folder, evidence, Server(ALL, 1))
+    outcome = validate(folder)
+    assert (outcome.status, outcome.advice.changes_server) == (status, status == "healthy")
+
+
+def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_path):
+    later = SOME + zxids(2, 4)
+    whole = Server(later, 2, files={"log.100000001": encode_log(later), "log.200000001": None})
+    write_ensemble(tmp_path, [whole, whole, Server(later, 2, later[-2], ALL + later[-1:])])
+    assert not check(tmp_path).plan.has_earlier_loss
+    probe(tmp_path, ALL[-1], "srvr-before.txt", s3="leader")
+    probe(tmp_path, 0, s1=None, s2=None, s3=None)
+    fields = dict(list_plan_fields(check(tmp_path).plan))
+    assert ("lost earlier" in fields["Not used"], "some disk has" in fields["Plan"]) == (True, False)
+    assert [each.kind for each in validate(tmp_path).plan.doubts] == ["backup first"]
+
+
+def test_a_fuzzy_snapshot_that_bridges_a_lost_log_does_not_hide_later_records(tmp_path):
+    written = create_nodes(leader := Leader(), *(f"/n{number}" for number in range(8)))
+    write_parts(tmp_path, leader, (0, written[:4]), (0, written[:2]), (0, written[:2], written[4:]))
+    leader.write_snapshot(tmp_path / "s3", written[1], leader.trees[written[3]], end=written[3])
+    write_file(tmp_path / "s3", "currentEpoch", b"1")
+    assert carry_out(tmp_path) == [get_data(leader)] * 3

@@ -1,0 +1,59 @@
+"""Compares the trees of two disks that no log links, as after a purge. Only their Stats can show two histories."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.data_tree import get_parent_path
+from zabcheck.formats.java_compat import wrap_int32
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.disks.account import Disk
+
+
+def may_precede(older: Disk, newer: Disk) -> bool:
+    """Return whether the trees support that one history continues the other."""
+    return have_same_beginning(older, newer) and not list_missed_writes(older, newer)
+
+
+def have_same_beginning(older: Disk, newer: Disk) -> bool:
+    """Return whether the older disk has each znode of the newer that was created by its last zxid, and there is one."""
+    last = older.covered_or_logged_zxid
+    own, surviving = (
+        {(path, stat.czxid, stat.ctime) for path, stat in disk.read_stats().items() if 0 < stat.czxid <= last}
+        for disk in (older, newer)
+    )
+    return surviving <= own and bool(surviving or not own)
+
+
+def list_missed_writes(older: Disk, newer: Disk) -> list[str]:
+    """Return the znodes with a write on the older disk that the history of the newer one cannot have."""
+    return sorted(_list_missed(older, newer))
+
+
+def _list_missed(older: Disk, newer: Disk) -> Iterator[str]:
+    """Yield the znodes whose version has not advanced, or whose parent shows that they were not deleted."""
+    old, new = older.read_stats(), newer.read_stats()
+    last, end = older.covered_or_logged_zxid, newer.covered_or_logged_zxid
+    kept = {path for path, stat in old.items() if path in new and new[path].czxid == stat.czxid}
+    added = Counter(
+        parent
+        for path, stat in new.items()
+        if (parent := get_parent_path(path)) in kept and stat.czxid > max(last, old[parent].pzxid)
+    )
+    for path, stat in old.items():
+        if stat.mzxid > end:
+            continue  # it entered a fuzzy snapshot
+        if path in kept:
+            later = new[path]
+            is_changed = (later.mzxid, later.mtime) != (stat.mzxid, stat.mtime)
+            if is_changed and (later.mzxid <= stat.mzxid or wrap_int32(later.version - stat.version) <= 0):
+                yield path
+        # Before ZOOKEEPER-3145, the end of a session may leave no pzxid. A cversion counts only the creates.
+        elif (parent := get_parent_path(path)) in kept and not stat.ephemeral_owner:
+            creates = wrap_int32(new[parent].cversion - old[parent].cversion)
+            if new[parent].pzxid <= last or (creates < added[parent] and old[parent].pzxid <= end):
+                yield path
