@@ -107,8 +107,8 @@ _DOUBTS = {
         ),
     ),
     DoubtKind.LATER_FILE: (
-        "a damaged file shows {detail}, which no server can load",
-        "find an intact copy of the transaction logs that lead to it, and add it to that server's folder",
+        "{detail}, but the logs that lead to it are damaged or missing",
+        "find an intact copy of those logs, and add it to that server's folder",
     ),
     DoubtKind.UNREAD_DATA: (
         "{detail} was not read, and may have later data",

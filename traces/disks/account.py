@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.real_loads import RealBuild
     from zabcheck.traces.disks.replay_plan import Link
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
+    from zabcheck.traces.history.data_directory import SnapshotSummary
     from zabcheck.traces.history.disk import DiskState
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
@@ -180,6 +181,7 @@ class DiskReader:
     recording: OpenRecording
     histories: Mapping[int, ServerHistory]
     real_build: RealBuild | None = None
+    _snapshot_ends: dict[Source, int] = field(default_factory=dict, init=False, repr=False)
 
     def read_all(self) -> dict[int, Disk]:
         """Return the disk of each member, and of each other server that has files."""
@@ -276,7 +278,7 @@ class DiskReader:
             snapshot_name=newest.name if newest else "",
             snapshot_zxid=named,
             covered_zxid=covered,
-            snapshot_end=(snapshot and snapshot.digest_zxid) or 0,
+            snapshot_end=self._find_snapshot_end(files, newest) if newest else 0,
             runs=runs,
             links=tuple(links),
             fingerprints=fingerprints,
@@ -288,6 +290,17 @@ class DiskReader:
             directory=directory,
             tail=tail,
         )
+
+    def _find_snapshot_end(self, files: Sequence[Source], snapshot: SnapshotSummary) -> int:
+        """Return `Disk.snapshot_end`. Without a digest, the znodes show it."""
+        if snapshot.event.digest_zxid is not None:
+            return snapshot.event.digest_zxid
+        source = next(file for file in files if file.basename == snapshot.name)
+        if source not in self._snapshot_ends:
+            with suppress(UnreadableError):
+                self._snapshot_ends[source] = build_trees(TreeInput(source))[0].snapshot_end
+        end = self._snapshot_ends.get(source, 0)
+        return end if end > snapshot.event.zxid else 0
 
     def copy(self, source: Disk, server: int) -> Disk:
         """Return the disk of ``server`` with the files of another, which its release or settings may load wrongly."""

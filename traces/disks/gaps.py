@@ -77,6 +77,9 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     if (before, after, True) not in disk.links and after not in disk.digests.verified_epoch_starts:
         # One tree may have kept a discarded write (ZOOKEEPER-1549), unless a digest speaks for it.
         holders = {other.server for other in others if _has_write_between(other, before, after)}
+        holders |= {
+            other.server for other in others if has_more and clip_runs(other.runs, before + 1, after - 1)
+        }
         if len(holders) > (not disk.mismatch) or _skips_version(disk, before, after):
             return True
     if (mismatch := disk.mismatch) is None or mismatch.zxid != after:

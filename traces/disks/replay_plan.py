@@ -19,7 +19,7 @@ from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogRun
@@ -78,6 +78,16 @@ def select_epoch_links(links: Iterable[Link], runs: Iterable[LogRun | Span]) -> 
 
     ranked = sorted(votes, key=rank)
     return {get_epoch(link.after): link for link in ranked if get_epoch(link.before) < get_epoch(link.after)}
+
+
+def list_confirmed_ends(links: Mapping[int, Iterable[Link]], verified: Container[int]) -> set[int]:
+    """Return the ends of epochs that two of the servers, one file, or the digest of a ``verified`` zxid show.
+
+    A log keeps the proposals that a SNAP has superseded, so one disk that has lost that snapshot can show a wrong end.
+    """
+    votes = Counter(pair for own in links.values() for pair in {link[:2] for link in own})
+    found = (link for own in links.values() for link in own)
+    return {link.before for link in found if link.is_certain or votes[link[:2]] > 1 or link.after in verified}
 
 
 class History:

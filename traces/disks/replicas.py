@@ -31,6 +31,7 @@ from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
     find_segments,
+    list_confirmed_ends,
     plan_replay,
     select_epoch_links,
 )
@@ -355,7 +356,13 @@ class _Comparator:
         self.trees |= packed
         diff = diff_trees(packed, _make_reporter(report_progress, "comparing the trees", "znodes"))
         history = History(zxid, self._epoch_links)
-        incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server))
+        # A negative id is that of a server's copy, which is no second witness.
+        links = {server: disk.links for server, disk in self._disks.items() if server >= 0}
+        verified = {
+            start for tree in trees for start in tree.verified_epoch_starts if tree.snapshot_start < start
+        }
+        ends = {zxid, *list_confirmed_ends(links, verified), *(tree.snapshot_start for tree in trees)}
+        incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server), ends)
         is_own = self.substituted.isdisjoint(packed.keys() - incomplete)
         # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
         if not (is_own and all(self._stays_within(history, tree) for tree in trees)):

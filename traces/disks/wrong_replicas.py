@@ -19,6 +19,7 @@ from zabcheck.formats.transactions import (
     decode_txn,
     list_changed_paths,
 )
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.tree_diff import build_difference
 from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
@@ -26,7 +27,7 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.traces.disks.replay_plan import History
@@ -38,9 +39,16 @@ LOGGED_FIELDS = {"czxid", "mzxid", "aversion"}
 
 
 def find_incomplete_servers(
-    trees: Mapping[int, Mapping[str, bytes]], diff: TreeDiff, history: History, runs: Sequence[LogRun]
+    trees: Mapping[int, Mapping[str, bytes]],
+    diff: TreeDiff,
+    history: History,
+    runs: Sequence[LogRun],
+    ends: Collection[int],
 ) -> tuple[int, ...]:
-    """Return the servers with another tree than the one that the evidence confirms in every difference, if any."""
+    """Return the servers with another tree than the one that the evidence confirms in every difference, if any.
+
+    ``ends`` has zxids that are certainly in the ``history``.
+    """
     differences = [build_difference(path, trees) for path in diff.paths]
     parents = {get_parent_path(each.path) for each in differences if each.missing_on}
     # A missed create also leaves its parent's cversion behind.
@@ -81,9 +89,23 @@ def find_incomplete_servers(
         )
         for own in stats
     ]
-    return (
-        tuple(sorted(trees.keys() - diff.groups[is_right.index(True)])) if is_right.count(True) == 1 else ()
-    )
+    if is_right.count(True) != 1:
+        return ()
+    wrong = sorted(trees.keys() - diff.groups[is_right.index(True)])
+    missed = {zxid for _, zxid in writes}
+    return tuple(wrong) if all(has_reached(trees[sid], missed, ends) for sid in wrong) else ()
+
+
+def has_reached(tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collection[int]) -> bool:
+    """Return whether some change of the tree, or one of the ``ends``, is at or after each zxid in its epoch."""
+
+    def exclude(zxids: Iterable[int], reached: Iterable[int]) -> list[int]:
+        last = {get_epoch(zxid): zxid for zxid in sorted(reached)}
+        return [zxid for zxid in zxids if zxid > last.get(get_epoch(zxid), 0)]
+
+    stats = (unpack_node(node).stat for node in tree.values())
+    later = exclude(zxids, ends)
+    return not (later and exclude(later, {max(stat.mzxid, stat.pzxid) for stat in stats}))
 
 
 def _shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:

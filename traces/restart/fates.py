@@ -64,7 +64,7 @@ def _decide(
     if not witnesses:
         if all(disk in ensemble.copies.folders for disk in holders):
             return Fate.ONLY_IN_COPY
-        is_last = epochs.find_last_joined(ensemble.at_stake) <= epoch
+        is_last = epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= epoch
         return Fate.KEPT if is_last or is_committed else Fate.CONTESTED
     if (
         is_committed

@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.transactions import DeleteTxn, decode_txn
+from zabcheck.traces.disks.replay_plan import list_confirmed_ends
+from zabcheck.traces.disks.wrong_replicas import has_reached
+from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.restart.combined import LogChain
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from zabcheck.traces.disks.account import Disk, DiskReader
+    from zabcheck.traces.disks.replay_plan import Link
 
 
 def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Disk | None:
@@ -46,25 +51,25 @@ def list_lacking(disk: Disk, other: Disk) -> list[str]:
 
 
 def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
-    """Return whether a disk lacks znodes of the other, and all are persistent ones whose creates it has applied."""
+    """Return whether a disk lacks znodes of the other, has applied their creates, and nothing suggests a delete."""
     own, whole, last = disk.read_stats(), other.read_stats(), disk.covered_or_logged_zxid
     lost = {path: whole[path] for path in list_lacking(disk, other)}
-    # A later pzxid shows a delete that the other has missed.
-    parents = {*map(get_parent_path, lost)} & own.keys()
-    if not lost or any(own[path].pzxid > whole[path].pzxid for path in parents):
+    parents = {path: parent for path in lost if (parent := get_parent_path(path)) in own}
+    if not lost or any(stat.ephemeral_owner for stat in lost.values()):
         return False
-    # A log keeps the proposals that a SNAP has superseded, so one disk alone does not show where an epoch ends.
-    links = {(each.server, link) for each in (other, *supplied) for link in each.links if link.after <= last}
-    ends = (
-        link.before
-        for server, link in links
-        if link.is_certain
-        or any(each[:2] == link[:2] and sid != server for sid, each in links)
-        or (link in other.links and link.after in other.digests.verified_epoch_starts)
-    )
-    changes = (max(stat.mzxid, stat.pzxid) for stat in own.values())
-    applied = {get_epoch(zxid): zxid for zxid in sorted({disk.covered_zxid, last, *ends, *changes})}
-    return all(
-        not each.ephemeral_owner and each.czxid <= applied.get(get_epoch(each.czxid), 0)
-        for each in lost.values()
+    if not all(lost[path].czxid <= own[each].pzxid <= whole[each].pzxid for path, each in parents.items()):
+        return False
+    links: dict[int, list[Link]] = defaultdict(list)
+    for each in supplied:
+        links[each.server] += (link for link in each.links if link.after <= last)
+    ends = {disk.covered_zxid, last, *list_confirmed_ends(links, ())}
+    ends |= list_confirmed_ends({other.server: other.links}, other.digests.verified_epoch_starts)
+    creates = [stat.czxid for stat in lost.values()]
+    if not has_reached(disk.build_tree(), creates, ends):
+        return False
+    segments = (part for each in supplied for part in clip_runs(each.runs, min(creates), last))
+    return not any(
+        isinstance(part, DeleteTxn) and part.path in lost and zxid > lost[part.path].czxid
+        for zxid, payload in read_segments(segments)
+        for part in decode_txn(payload, "a transaction").effective_operations
     )

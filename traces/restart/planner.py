@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.zxids import get_counter
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
@@ -194,19 +195,14 @@ class _Planner:
         return sources
 
     def _exceeds(self, better: Disk, disk: Disk) -> bool:
-        """Return whether a disk has lost znodes of the other, and has nothing of its own.
-
-        The other must be ahead, or have replayed the records that the disk has only in its snapshot. Else they may
-        include a delete.
-        """
+        """Return whether a disk has lost znodes of the other, and has nothing of its own."""
         ensemble = self._ensemble
         return (
-            (better.covered_zxid < disk.covered_zxid or better.last_zxid > disk.last_zxid)
-            and self._has_history_of(better, disk)
+            self._has_history_of(better, disk)
             and ensemble.are_rivals(better, disk)
             and not any(compare_logs([better, disk]))
             and not any(ensemble.trees.list_other_znodes(better, disk))
-            and has_lost_znodes(disk, better, ensemble.at_stake)
+            and has_lost_znodes(disk, better, [*ensemble.supplied, *ensemble.copies.folders])
         )
 
     def _includes(self, better: Disk, disk: Disk) -> bool:
@@ -228,12 +224,23 @@ class _Planner:
         has_write = is_disk and any(
             each.has_discarded_write for each in trees.replicas if each.server == source.server
         )
+        has_write = has_write or self._may_replay_superseded(source)
         lost = sum(each.count for each in choice.loss.ranges if each.may_be_committed)
         return (
             -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),
             has_write or bool(self._select_held(source, Fate.PROBABLY_DISCARDED)),
             max(lost, choice.loss.path_count),
             is_disk and source.server in trees.odd_servers,
+        )
+
+    def _may_replay_superseded(self, source: Disk) -> bool:
+        """Return whether a tree had more than the leader of an epoch, and no other tree is known to have lost that."""
+        mismatch, ensemble = source.mismatch, self._ensemble
+        if not (mismatch and get_counter(mismatch.zxid) == 1 and mismatch.actual > mismatch.expected):
+            return False
+        rivals = ensemble.list_rivals(source)
+        return not (
+            any(has_lost_znodes(each, source, ensemble.at_stake) for each in rivals) or self._shows_loss()
         )
 
     def _list_targets(self, source: Disk, *, is_choice: bool) -> Iterator[tuple[int, ...]]:

@@ -268,19 +268,18 @@ class StoppedEnsemble:
         )
         return (conflict,) if conflict else ()
 
-    def _list_later_files(self) -> Iterator[Doubt]:
-        """Yield a doubt for each disk or copy that shows a transaction after all readable ones."""
+    def _list_later_files(self, readable: Sequence[Disk]) -> Iterator[Doubt]:
+        """Yield a doubt for each disk or copy that shows, beyond a gap or damage, a later transaction than these."""
         for disk in (*self.supplied, *self.copies.folders):
             # The name of a disk's invalid snapshot is weighed by `list_limitations`.
             zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
-            epoch = get_epoch(zxid)
-            is_read = any(
-                zxid <= each.last_zxid for each in self.at_stake if get_epoch(each.last_zxid) == epoch
-            )
-            whole = (each for each in self.at_stake if each.is_whole)
-            if zxid > disk.last_zxid and not (is_read or self.epochs.is_established_after(epoch, whole)):
+            if not (zxid > disk.last_zxid or disk.recovery.resumes_at):
+                continue
+            epoch, whole = get_epoch(zxid), (each for each in self.at_stake if each.is_whole)
+            is_read = any(zxid <= each.last_zxid for each in readable if get_epoch(each.last_zxid) == epoch)
+            if not (is_read or self.epochs.is_established_after(epoch, whole)):
                 place = self.copies.folders.get(disk, f"server {disk.server}")
-                yield Doubt(DoubtKind.LATER_FILE, detail=f"transaction {zxid:#x} of {place}")
+                yield Doubt(DoubtKind.LATER_FILE, detail=f"{place} has transaction {zxid:#x}")
 
     def _list_limitations(
         self, disks: Mapping[int, Disk], abstraction: _Abstraction, *, has_copies: bool
@@ -312,7 +311,7 @@ class StoppedEnsemble:
         doubts = [*list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)]
         yield from doubts
         if all(each.kind is not DoubtKind.UNSEEN_COMMITS for each in doubts):
-            yield from islice(self._list_later_files(), 1)
+            yield from islice(self._list_later_files(self.sources if has_copies else self.at_stake), 1)
         members = self.recording.list_members()
         unused = [
             sid

@@ -20,7 +20,21 @@ WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 
     "seed",
     [
         pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
-        for n in (*range(14), *WITHOUT_FEATURES, 50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138)
+        for n in (
+            *range(14),
+            *WITHOUT_FEATURES,
+            50024,
+            50040,
+            50048,
+            50090,
+            50096,
+            50117,
+            50119,
+            50138,
+            51106,
+            51132,
+            51146,
+        )
     ],
 )
 def test_plans_keep_what_the_disks_have(seed, tmp_path):

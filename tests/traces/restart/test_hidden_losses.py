@@ -6,7 +6,7 @@ import pytest
 
 from tests.compatibility.plan_client import change_files
 from tests.traces.disks.test_only_copies import without
-from tests.traces.replica_files import Leader, write_file
+from tests.traces.replica_files import Leader
 from tests.traces.restart.drawn.loader import Image
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_fates import LATER, add_copy, write_parts
@@ -211,9 +211,37 @@ def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_p
     assert [each.kind for each in validate(tmp_path).plan.doubts] == ["backup first"]
 
 
-def test_a_fuzzy_snapshot_that_bridges_a_lost_log_does_not_hide_later_records(tmp_path):
-    written = create_nodes(leader := Leader(), *(f"/n{number}" for number in range(8)))
-    write_parts(tmp_path, leader, (0, written[:4]), (0, written[:2]), (0, written[:2], written[4:]))
+@both
+def test_a_fuzzy_snapshot_that_bridges_a_lost_log_leaves_only_a_fallback(has_digests, tmp_path):
+    written = create_nodes(leader := Leader(has_digests=has_digests), *(f"/n{number}" for number in range(8)))
+    write_parts(tmp_path, leader, (0, written[:2]), (0, written[:2]), (0, written[:2], written[4:]))
     leader.write_snapshot(tmp_path / "s3", written[1], leader.trees[written[3]], end=written[3])
-    write_file(tmp_path / "s3", "currentEpoch", b"1")
+    plan = check(tmp_path).plan
+    assert ([each.kind for each in plan.doubts], plan.choices[0].loss.after) == (["later file"], written[1])
+    leader.write_log(tmp_path / "s1/found", written[2:4])
+    assert carry_out(tmp_path) == [get_data(leader)] * 3
+
+
+def test_without_digests_the_znodes_show_that_a_snapshot_is_ahead_of_all_logs(tmp_path):
+    written = create_nodes(leader := Leader(has_digests=False), "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, leader, (0, written[:3]), (0, written[:3]), (0, written[:2]))
+    leader.write_snapshot(tmp_path / "s3", written[1], leader.tree, end=written[-1])
+    assert (check(tmp_path).verdict, carry_out(tmp_path)) == ("incomplete", [get_data(leader)] * 3)
+
+
+@both
+def test_one_disk_does_not_prove_that_the_records_before_its_lost_snap_were_kept(has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/discarded")
+    leader.start_epoch(first[0])
+    second = create_nodes(leader, "/b", "/c", "/d")
+    plan = check(write_parts(tmp_path, leader, *[(second[1], second)] * 2, (0, first, second))).plan
+    sources = [each.source for each in plan.choices or [plan.procedure]]
+    assert sources[0] == 1 if has_digests else sources == [3, 1]
+
+
+def test_the_logs_of_a_quorum_show_a_gap_that_no_version_does(tmp_path):
+    first = create_nodes(leader := Leader(has_digests=False), "/a")
+    leader.start_epoch(lost := leader.commit(leader.set_data("/a", b"acknowledged")))
+    second = create_nodes(leader, "/b", "/c")
+    write_parts(tmp_path, leader, (0, first, [lost], second[:1]), (0, first, [lost]), (0, first, second))
     assert carry_out(tmp_path) == [get_data(leader)] * 3
