@@ -56,6 +56,7 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
     return {
         "action": outcome.advice and _build_action_document(outcome.advice),
         "plan": serialize_plan(outcome.plan),
+        "is_plan_deferred": outcome.is_plan_deferred,
         "restart_warning": outcome.restart and describe_restart_harm(outcome.restart),
         "disruptions": [
             serialize(disruption, DISRUPTION_KEYS)

@@ -126,7 +126,6 @@ _DOUBTS = {
         "the search confirms no start that keeps everything",
         "omit --first and the what-if options",
     ),
-    DoubtKind.BACKUP_FIRST: ("the backup comes first", "run `zabcheck check restart` for the steps"),
     DoubtKind.REJECTED_PLAN: (
         "the last check has rejected the planned steps, which {detail}",
         "back up all data directories, and report this as a bug in zabcheck",

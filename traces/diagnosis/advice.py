@@ -16,9 +16,8 @@ from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_plan
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
-from zabcheck.traces.results.plan import RecoveryPlan
 from zabcheck.traces.results.replicas import SkipReason
-from zabcheck.traces.results.restart import Doubt, DoubtKind
+from zabcheck.traces.results.restart import DoubtKind
 from zabcheck.traces.results.status import (
     POSSIBLE_LOSSES,
     RECOVERY_PROBLEM_KINDS,
@@ -33,6 +32,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.results.plan import RecoveryPlan
 
 # The steps that start a server on its existing configuration.
 STARTS = (
@@ -226,9 +226,15 @@ def add_advice(
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
     if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan
-    elif known.plan and not plan and _must_back_up_first(outcome):
-        plan = RecoveryPlan(known.plan.restart, known.plan.release, doubts=(Doubt(DoubtKind.BACKUP_FIRST),))
-    return replace(outcome, advice=advice, plan=plan, incident=incident, recoveries=recoveries)
+    is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome))
+    return replace(
+        outcome,
+        advice=advice,
+        plan=plan,
+        is_plan_deferred=is_deferred,
+        incident=incident,
+        recoveries=recoveries,
+    )
 
 
 def recommend_next_step(incident: Incident) -> Advice | None:

@@ -97,7 +97,7 @@ class LogChain:
         logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
         epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
         disk = reader.read_repaired(holder.server, [snapshot, *logs, *epochs], DiskKind.COPIED)
-        torn = disk.cut or holder.cut
+        torn = disk.cut or next((each for each in logs.values() if each == holder.cut), None)
         cuts = tuple(each for each in logs.values() if each and each != torn)
         return replace(disk, cut=torn, cuts=cuts, is_combined=True) if disk.is_sound else None
 

@@ -64,6 +64,11 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
         links[each.server] += (link for link in each.links if link.after <= last)
     ends = {disk.covered_zxid, last, *list_confirmed_ends(links, ())}
     ends |= list_confirmed_ends({other.server: other.links}, other.digests.verified_epoch_starts)
+    ends |= {
+        each.covered_zxid
+        for each in supplied
+        if each.is_sound and not any(map(each.build_tree().__contains__, lost))
+    }
     creates = [stat.czxid for stat in lost.values()]
     if not has_reached(disk.build_tree(), creates, ends):
         return False

@@ -138,7 +138,6 @@ class DoubtKind(StrEnum):
     UNKNOWN_FOLDERS = "unknown folders"
     HARMFUL_ORDER = "harmful order"
     REJECTED_PLAN = "rejected plan"
-    BACKUP_FIRST = "backup first"
 
 
 # With these, a plan is only a fallback, because files with later commits may exist.

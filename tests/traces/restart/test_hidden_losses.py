@@ -208,7 +208,7 @@ def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_p
     probe(tmp_path, 0, s1=None, s2=None, s3=None)
     fields = dict(list_plan_fields(check(tmp_path).plan))
     assert ("lost earlier" in fields["Not used"], "some disk has" in fields["Plan"]) == (True, False)
-    assert [each.kind for each in validate(tmp_path).plan.doubts] == ["backup first"]
+    assert validate(tmp_path).is_plan_deferred
 
 
 @both
