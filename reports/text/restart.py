@@ -174,7 +174,8 @@ def _fill_doubts(
         lacks_logs = doubt.kind is DoubtKind.UNSEEN_COMMITS and sum(d.lacks_logs for d in own) == len(
             doubt.servers
         )
-        return (_MISSING_LOGS if lacks_logs else _DOUBTS[doubt.kind])[part].format(
+        kind = DoubtKind.CANNOT_START if doubt.kind is DoubtKind.NO_QUORUM and len(disks) == 1 else doubt.kind
+        return (_MISSING_LOGS if lacks_logs else _DOUBTS[kind])[part].format(
             servers=format_servers(doubt.servers) if len(disks) != 1 else "the server",
             detail=doubt.detail,
             faults=describe_faults(reduce(or_, (disk.faults for disk in own), LoadFaults())),
@@ -273,7 +274,7 @@ def list_disk_assumptions(
         yield f"the release is {release} (see --release)"
     if result.longest_record:
         yield f"jute.maxbuffer is at least {result.longest_record}"
-    if result.uncompared:
+    if result.uncompared and result.disks[1:]:
         yield f"the history of {format_servers(result.uncompared)} is that of the others, which no log shows"
 
 

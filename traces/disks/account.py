@@ -14,12 +14,12 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
 from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import find_snapshot_start, get_epoch
+from zabcheck.formats.zxids import find_snapshot_start, get_epoch, make_zxid
 from zabcheck.traces.disks.directory_loads import open_directory
 from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import find_release, predict_next_start
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
-from zabcheck.traces.disks.replay_plan import find_links
+from zabcheck.traces.disks.replay_plan import Link, find_links
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.real_loads import RealBuild
-    from zabcheck.traces.disks.replay_plan import Link
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.history.data_directory import SnapshotSummary
     from zabcheck.traces.history.disk import DiskState
@@ -106,6 +105,13 @@ class Disk:
         return max(
             [self.last_zxid, *(find_last_intact_zxid(log) for log in self.files if log.basename in damaged)]
         )
+
+    @property
+    def last_link(self) -> Link | None:
+        """A server that has joined an epoch, but logged nothing in it, has all that precedes its first transaction."""
+        start = make_zxid(self.current_epoch)
+        is_idle = self.is_whole and 0 < self.last_zxid <= start
+        return Link(self.covered_or_logged_zxid, start + 1, is_certain=False) if is_idle else None
 
     @property
     def is_as_found(self) -> bool:

@@ -135,6 +135,5 @@ def may_fill_gap(other: Disk, disk: Disk) -> bool:
 
 
 def _ends_epoch_later(disk: Disk, before: int, after: int) -> bool:
-    return any(
-        link.after == after and link.before > before and get_counter(link.before) for link in disk.links
-    )
+    ends = (link.before for link in (*disk.links, disk.last_link) if link and link.after == after)
+    return any(end > before and get_counter(end) for end in ends)

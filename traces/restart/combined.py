@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter, make_zxid
+from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
 from zabcheck.traces.disks.gaps import mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -47,9 +47,16 @@ class LogChain:
         )
         links = select_epoch_links(own, holder.runs) | links
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
-        # A base that has joined an epoch, but logged nothing in it, has all that precedes it.
-        if base.is_whole and base.last_zxid <= (start := make_zxid(base.current_epoch)):
-            self._before[start + 1] = base.covered_or_logged_zxid
+        if link := base.last_link:
+            self._before[link.after] = link.before
+        # A base that ends within the holder's gap may fill it, which `combine` verifies.
+        gap = holder.recovery
+        if (
+            gap.resumes_at
+            and get_counter(gap.resumes_at) == 1
+            and (gap.last_readable or 0) < base.last_zxid < gap.resumes_at
+        ):
+            self._before.setdefault(gap.resumes_at, base.last_zxid)
         self._segments = list(self._walk()) if base in self._disks else []
         files = {file.basename: file for file in base.files}
         starts = {
@@ -122,4 +129,6 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     if base.snapshot not in chain.snapshots or base.recovery.damage:
         return None
     disk = chain.build_disk(reader, base.snapshot)
-    return disk if disk and mark_gap(disk, others) is disk else None
+    if disk is None or (disk.mismatch and disk.mismatch.zxid == holder.recovery.resumes_at):
+        return None
+    return disk if mark_gap(disk, others) is disk else None

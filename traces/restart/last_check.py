@@ -106,10 +106,9 @@ class _Check:
         # A choice must not lose what another source keeps at no cost. The first must also keep the copies.
         wanted = self._select(Fate.KEPT, *[Fate.ONLY_IN_COPY] * (self._procedure in choices[:1]))
         leader = self._problem.disks[order.leaders[0]]
-        has_unlogged = leader.snapshot_end >= self._ensemble.unlogged_zxid
         require(
-            has_unlogged or self._loss.after is not None,
-            "lose writes that only a snapshot has without naming them",
+            not self._ensemble.unlogged_zxid or self._loss.after is not None,
+            "keep only a part of the writes in a fuzzy snapshot without saying so",
         )
         for source in self._ensemble.sources:
             has_more = kept < (histories[source] & ranges.keys()) <= kept | wanted

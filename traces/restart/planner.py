@@ -161,11 +161,7 @@ class _Planner:
 
     def _is_undisputed(self, source: Disk) -> bool:
         needed = {txn for txn, fate in self._fates.items() if fate is not Fate.DISCARDED}
-        return (
-            self._select_held(source, Fate.KEPT) == needed
-            and source.snapshot_end >= self._ensemble.unlogged_zxid
-            and not self._ensemble.list_rivals(source)
-        )
+        return self._select_held(source, Fate.KEPT) == needed and not self._ensemble.list_rivals(source)
 
     def _list_sources(self) -> list[Disk]:
         """Return the sources, except for those that a better one includes. Of equals, prefer the likely leader."""
@@ -183,16 +179,16 @@ class _Planner:
             )
 
         ranked = [
-            each
-            for each in sorted(self._ensemble.sources, key=rank)
-            if not self._select_held(each, Fate.DISCARDED)
+            disk
+            for disk in sorted(self._ensemble.sources, key=rank)
+            if not self._select_held(disk, Fate.DISCARDED)
         ]
         whole = [disk for disk in ranked if not any(self._exceeds(each, disk) for each in ranked)]
-        sources: list[Disk] = []
-        for disk in whole:
-            if not any(self._includes(each, disk) for each in sources):
-                sources.append(disk)
-        return sources
+        return [
+            disk
+            for count, disk in enumerate(whole)
+            if not any(self._includes(each, disk) for each in whole[:count])
+        ]
 
     def _exceeds(self, better: Disk, disk: Disk) -> bool:
         """Return whether a disk has lost znodes of the other, and has nothing of its own."""
@@ -353,9 +349,7 @@ class _Planner:
         found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
         paths = list(dict.fromkeys(found))
         extra = sorted({path for each in rivals if not paths for path in list_lacking(each, kept)})
-        lacks_logs = kept.snapshot_end < ensemble.unlogged_zxid or any(
-            each.kind in MISSING_DATA_DOUBTS for each in result.limitations
-        )
+        lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())

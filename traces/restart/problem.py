@@ -269,10 +269,11 @@ class StoppedEnsemble:
         return (conflict,) if conflict else ()
 
     def _list_later_files(self, readable: Sequence[Disk]) -> Iterator[Doubt]:
-        """Yield a doubt for each disk or copy that shows, beyond a gap or damage, a later transaction than these."""
+        """Yield a doubt for each disk or copy that shows a later transaction than these, but cannot load it whole."""
         for disk in (*self.supplied, *self.copies.folders):
             # The name of a disk's invalid snapshot is weighed by `list_limitations`.
             zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
+            zxid = max(zxid, self.unlogged_zxid * (disk.snapshot_end == self.unlogged_zxid))
             if not (zxid > disk.last_zxid or disk.recovery.resumes_at):
                 continue
             epoch, whole = get_epoch(zxid), (each for each in self.at_stake if each.is_whole)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import make_zxid
 from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.restart.combined import combine
 
@@ -45,7 +44,7 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
 
 def _shares_history(base: Disk, disk: Disk) -> bool:
     """Return whether a record or an epoch links two sound disks. With different trees, they may have two histories."""
-    return any(run.first == make_zxid(base.current_epoch) + 1 > base.last_zxid for run in disk.runs) or any(
+    return any(base.last_link and run.first == base.last_link.after for run in disk.runs) or any(
         max(one.first, other.first, base.covered_zxid) <= min(one.last, other.last)
         for one, other in product(base.runs, disk.runs)
     )

@@ -214,11 +214,13 @@ def test_digests_show_a_gap_at_the_end_of_an_epoch(tmp_path):
     assert (result.verdict, result.plan.procedure, result.plan.choices) == ("incomplete", None, ())
 
 
-def test_writes_that_only_a_fuzzy_snapshot_has_are_kept(tmp_path):
+def test_writes_that_only_a_fuzzy_snapshot_has_are_kept_by_a_fallback(tmp_path):
     written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
     write_parts(tmp_path, leader, (0, written[:2]), (0, written[:3]), (0, written[:3]))
     leader.write_snapshot(tmp_path / "s1", written[0], leader.tree, end=written[-1])
-    assert check(tmp_path).plan.procedure.steps[-1].znode_count == 9
+    plan = check(tmp_path).plan
+    assert (plan.doubts[0].kind, plan.choices[0].loss.after) == ("later file", written[2])
+    assert plan.choices[0].steps[-1].znode_count == 9
 
 
 def test_snapshots_past_all_logs_leave_only_a_fallback(tmp_path):

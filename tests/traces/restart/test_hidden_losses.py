@@ -222,11 +222,31 @@ def test_a_fuzzy_snapshot_that_bridges_a_lost_log_leaves_only_a_fallback(has_dig
     assert carry_out(tmp_path) == [get_data(leader)] * 3
 
 
-def test_without_digests_the_znodes_show_that_a_snapshot_is_ahead_of_all_logs(tmp_path):
-    written = create_nodes(leader := Leader(has_digests=False), "/a", "/b", "/c", "/d")
-    write_parts(tmp_path, leader, (0, written[:3]), (0, written[:3]), (0, written[:2]))
-    leader.write_snapshot(tmp_path / "s3", written[1], leader.tree, end=written[-1])
-    assert (check(tmp_path).verdict, carry_out(tmp_path)) == ("incomplete", [get_data(leader)] * 3)
+@both
+@pytest.mark.parametrize("size", [1, 3])
+def test_a_snapshot_that_is_ahead_of_all_logs_may_have_half_of_a_write(size, has_digests, tmp_path):
+    written = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c", "/d")
+    for home in write_ensemble(
+        tmp_path, [Server()] * size, None if size > 1 else "dataDir=/data\n"
+    ).iterdir():
+        leader.write_snapshot(home, 0)
+        leader.write_log(home, written[:2])
+    leader.write_snapshot(tmp_path / "s1", written[1], leader.tree, end=written[-1])
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["later file"])
+    assert [(each.loss.after, each.steps[-1].znode_count) for each in result.plan.choices] == [
+        (written[1], 9)
+    ]
+
+
+@both
+def test_a_backup_fills_a_gap_that_all_disks_share(has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c")
+    leader.start_epoch(first[-1])
+    write_parts(tmp_path, leader, *[(0, first[:1], create_nodes(leader, "/d", "/e"))] * 3)
+    leader.write_snapshot(tmp_path / "s1/backup", 0)
+    leader.write_log(tmp_path / "s1/backup", first)
+    assert carry_out(tmp_path) == [get_data(leader)] * 3
 
 
 @both
