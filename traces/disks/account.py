@@ -56,6 +56,7 @@ class DigestChecks(NamedTuple):
 
     mismatch: DigestMismatch | None = None
     verified_epoch_starts: frozenset[int] = frozenset()
+    digest: int | None = None
 
 
 @dataclass(frozen=True, eq=False)
@@ -154,7 +155,7 @@ class Disk:
         """The comparison of the tree of `build_tree` with ZooKeeper's digests."""
         with suppress(UnreadableError):
             tree = self._rebuild(None)
-            return DigestChecks(tree.mismatch, frozenset(tree.verified_epoch_starts))
+            return DigestChecks(tree.mismatch, frozenset(tree.verified_epoch_starts), tree.tree.digest)
         return DigestChecks()
 
     @property

@@ -15,7 +15,8 @@ collect its values, which are then grouped by the first quorum.
 `epochs`           the epochs that were used or established
 `setup`            configurations and files that do not allow a search
 `doubts`           data that does not allow a search, or a pass
-`problem`          the scope of the model ``restart``
+`abstraction`      the scope of the model ``restart``
+`problem`          the disks, and the input of each search
 `search`           the start orders in its outcomes
 `fates`            what a plan must keep, and what must not return
 `planner`          the start order, repairs and copies that achieve this

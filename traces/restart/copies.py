@@ -78,20 +78,20 @@ class Copies:
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
         ranges = Ranges([*disks, copy])
+
+        def is_contradicted(disk: Disk) -> bool:
+            """Return whether a disk lacks writes of the copy that the ranges do not show."""
+            starts = (link for link in disk.links if get_counter(link.after) == 1)
+            if copy.shown_zxid > copy.last_zxid and any(
+                link.before < copy.shown_zxid < link.after for link in starts
+            ):
+                return True
+            is_unlinked = ranges.is_assumed(disk, copy.last_zxid) and copy.is_sound
+            return any(compare_logs([disk, copy])) or (is_unlinked and bool(list_missed_writes(copy, disk)))
+
         end = {*ranges.list_history(copy)[-1:]}
         holders = [
-            disk
-            for disk in disks
-            if end <= {*ranges.list_history(disk)}
-            and not any(compare_logs([disk, copy]))
-            and not any(
-                link.before < copy.shown_zxid < link.after
-                for link in disk.links
-                if copy.shown_zxid > copy.last_zxid and get_counter(link.after) == 1
-            )
-            and not (
-                ranges.is_assumed(disk, copy.last_zxid) and copy.is_sound and list_missed_writes(copy, disk)
-            )
+            disk for disk in disks if end <= {*ranges.list_history(disk)} and not is_contradicted(disk)
         ]
         later = [disk for disk in disks if disk.is_whole and disk not in holders]
         if not end or any((disk.repaired or disk).is_sound for disk in holders):

@@ -25,6 +25,8 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
     """Return the disk with an older snapshot that gives it further znodes, or the digests that its own tree fails."""
     with suppress(UnreadableError):
         for older in _list_older_disks(reader, disk, supplied):
+            if older.digests.digest == disk.digests.digest:
+                continue
             if disk.mismatch and not older.mismatch:
                 return older
             if {*disk.build_tree()} < {*older.build_tree()} and has_lost_znodes(disk, older, supplied):

@@ -1,32 +1,27 @@
-"""Builds the scope of the model ``restart`` from a recording."""
+"""Reads the disks of a recording, and builds the input of each search with the doubts about it."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import islice, permutations
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.zookeeper.catalog.versions import FIXED
-from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
-from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.gaps import mark_gaps
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
-from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.redaction import RedactedRecording
-from zabcheck.traces.restart.commits import may_be_committed
+from zabcheck.traces.restart.abstraction import Abstraction
 from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.lost_znodes import find_better_tree
-from zabcheck.traces.restart.ranges import Ranges, Span
-from zabcheck.traces.restart.setup import check_addresses, check_setup, list_loaded_configs, list_unread_data
+from zabcheck.traces.restart.setup import check_addresses, check_setup, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
@@ -35,13 +30,12 @@ from zabcheck.traces.results.restart import (
     Doubt,
     DoubtKind,
     RestartResult,
-    ServerDisk,
     ZxidRange,
 )
 from zabcheck.traces.rules.server_histories import read_histories
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.transaction import Txn
@@ -196,7 +190,7 @@ class StoppedEnsemble:
     def build_problem(self, disks: Mapping[int, Disk], *, has_copies: bool = False) -> RestartProblem:
         """Return the problem of a start on ``disks``. Without ``has_copies``, a later copy is a doubt."""
         members, starting = self.recording.members, self.list_starting(disks)
-        abstraction = _Abstraction(self, disks, [*self.copies.needed, *self.sources] if has_copies else [])
+        abstraction = Abstraction(self, disks, [*self.copies.needed, *self.sources] if has_copies else [])
         result = RestartResult(
             tuple(abstraction.summarize(disk, stays_down=disk not in starting) for disk in disks.values()),
             notes=self.recording.notes,
@@ -283,7 +277,7 @@ class StoppedEnsemble:
                 yield Doubt(DoubtKind.LATER_FILE, detail=f"{place} has transaction {zxid:#x}")
 
     def _list_limitations(
-        self, disks: Mapping[int, Disk], abstraction: _Abstraction, *, has_copies: bool
+        self, disks: Mapping[int, Disk], abstraction: Abstraction, *, has_copies: bool
     ) -> Iterator[Doubt]:
         copies = self.copies
         newest = max((max(copy.last_zxid, copy.snapshot_end) for copy in copies.ahead), default=0)
@@ -321,125 +315,3 @@ class StoppedEnsemble:
         ]
         if unused and self.are_in_conflict(self.supplied):
             yield Doubt(DoubtKind.REPLACED_HISTORY, tuple(unused))
-
-
-class _Abstraction:
-    """The disks as files of the model, and the range that each of its transactions stands for."""
-
-    def __init__(self, ensemble: StoppedEnsemble, disks: Mapping[int, Disk], others: Sequence[Disk]) -> None:
-        recording, found = ensemble.recording, ensemble.found
-        self._members, self._found, self._disks = recording.members, found, disks
-        self._ensemble = ensemble
-        # The transactions on a disk that is wiped or restored are at stake too.
-        copies = list(dict.fromkeys((*found.values(), *ensemble.disks.values(), *disks.values(), *others)))
-        self._ranges = Ranges(copies)
-        kind = Files if self._members.release == FIXED else RecordedFiles
-        self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}
-        self.histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
-        # With another zoo.cfg, the recorded lists still decide what was committed.
-        recorded = list_loaded_configs(recording) if recording.is_config_given else ()
-        self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
-        originals = [disk for disk in copies if disk.kind is not DiskKind.COPIED]
-        self.range_by_txn = {
-            span.txn: self._describe_range(span, holders)
-            for span in self._ranges.spans
-            if (holders := [disk for disk in originals if span.txn in self.histories[disk]])
-        }
-
-    def _describe_range(self, span: Span, holders: Sequence[Disk]) -> ZxidRange:
-        oldest = self.histories[holders[0]][0]
-        is_unrelated = all(
-            oldest not in txns
-            for disk, txns in self.histories.items()
-            if disk not in holders and disk.kind is not DiskKind.COPIED
-        )
-        return ZxidRange(
-            Hex(span.first),
-            Hex(span.last),
-            span.length,
-            holders=tuple(sorted({disk.server for disk in holders})),
-            may_be_committed=any(
-                may_be_committed(
-                    span,
-                    holders,
-                    self._found,
-                    quorums,
-                    is_unrelated=is_unrelated,
-                    upgrades_sessions=self._members.upgrades_sessions,
-                )
-                or self._ensemble.has_other_proof(span.first, holders, quorums)
-                for quorums in self.former_quorums
-            ),
-            is_count_exact=span.is_exact,
-        )
-
-    def summarize(self, disk: Disk, *, stays_down: bool) -> ServerDisk:
-        last = disk.covered_or_logged_zxid
-        return ServerDisk(
-            disk.server,
-            disk.kind,
-            stays_down,
-            disk.accepted_epoch,
-            disk.current_epoch,
-            last_zxid=Hex(last) if last else None,
-            lacks=sum(
-                each.count for txn, each in self.range_by_txn.items() if txn not in self.histories[disk]
-            ),
-            reason=disk.reason,
-            repair=disk.repair,
-            faults=disk.recovery.faults,
-            faulty_releases=disk.recovery.faulty_releases,
-            failure=disk.recovery.failure,
-            lacks_logs=disk.lacks_logs or self._found[disk.server].lacks_logs,
-        )
-
-    def may_hide_records(self) -> bool:
-        runs = [run for disk in self._found.values() for run in disk.runs]
-        unheld = (span for span in self._ranges.spans if span.txn not in self.range_by_txn)
-        return any(run.first <= span.last <= run.last for span in unheld for run in runs) or bool(
-            self.find_unlinked()
-        )
-
-    def find_unlinked(self) -> set[int]:
-        """Return the servers whose last transaction another snapshot is only assumed to have."""
-        return {
-            disk.server
-            for disk, other in permutations(self._found.values(), 2)
-            if self.histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
-        }
-
-    def build_bounds(self, starting: Sequence[Disk]) -> dict[str, Any]:
-        """Return the fields of the `RestartScope` in which the servers of ``starting`` start."""
-        members, disks = self._members, self._disks.values()
-        servers = {
-            disk: StoppedServer(disk.server, disk.accepted_epoch, disk.current_epoch, self._files[disk])
-            for disk in disks
-        }
-        observers = tuple(disk.server for disk in disks if disk.server not in members.voters)
-        return {
-            "release": members.release,
-            "servers": len(members.voters),
-            "observers": len(observers),
-            "observer_numbers": observers,
-            "quorum_system": members.quorums,
-            "window": _choose_window(starting) if members.switches.sends_log else RestartScope.window,
-            "stopped": tuple(servers[disk] for disk in starting),
-            "down": tuple(servers[disk] for disk in disks if disk not in starting),
-            "known": tuple(self.range_by_txn),
-            "maybe_committed": frozenset(
-                txn for txn, each in self.range_by_txn.items() if each.may_be_committed
-            ),
-        }
-
-
-def _choose_window(disks: Iterable[Disk]) -> int:
-    """Return the size of the model's committedLog. With 1, a leader chooses between its log and SNAP."""
-    replayed = (
-        sum(
-            run.last - max(run.first - 1, disk.snapshot_zxid)
-            for run in disk.runs
-            if run.last > disk.snapshot_zxid
-        )
-        for disk in disks
-    )
-    return RestartScope.window if max(replayed) < RestartScope.window else 1
