@@ -50,7 +50,9 @@ def audit_disks(
     with suppress(UnreadableError):  # the rules report damage
         found = DiskReader(recording, histories).read_all()
         disks = mark_gaps(found, replicas)
-        gaps = [disk.recovery for sid, disk in disks.items() if disk is not found[sid] and disk.snapshot]
+        gaps = [
+            disk.recovery for sid, disk in disks.items() if disk.reason != found[sid].reason and disk.snapshot
+        ]
         if leader not in disks or not (leading := disks[leader]).is_sound:
             return Audit(gaps)
         repaired = (

@@ -12,16 +12,18 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
+from zabcheck.traces.disks.wrong_replicas import drop_refuted_links, has_write_between
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from zabcheck.formats.transactions import TxnBody
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.readers.disks.log_index import LogRun
     from zabcheck.traces.results.replicas import ReplicaComparison
 
 # The records of an epoch in which versions are compared. They are decoded in Python.
@@ -29,9 +31,21 @@ MAX_COMPARED_RECORDS = 10_000
 
 
 def mark_gaps(disks: Mapping[int, Disk], replicas: ReplicaComparison) -> dict[int, Disk]:
-    """Return `mark_gap` of each disk whose tree no digest confirms."""
+    """Return the disks without refuted links, and with `mark_gap` unless a digest confirms their trees."""
+    runs = [run for disk in disks.values() for run in disk.runs]
+    disks = {sid: _drop_refuted_links(disk, runs) for sid, disk in disks.items()}
     verified = () if replicas.is_diverged else replicas.verified_snapshots
     return {sid: disk if sid in verified else mark_gap(disk, disks.values()) for sid, disk in disks.items()}
+
+
+def _drop_refuted_links(disk: Disk, runs: Sequence[LogRun]) -> Disk:
+    with suppress(UnreadableError):
+        links = drop_refuted_links(disk.links, disk.covered_zxid, runs, disk.build_tree)
+        if len(links) < len(disk.links):
+            return replace(
+                disk, links=links, repaired=disk.repaired and _drop_refuted_links(disk.repaired, runs)
+            )
+    return disk
 
 
 def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
@@ -76,7 +90,7 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
         return True
     if (before, after, True) not in disk.links and after not in disk.digests.verified_epoch_starts:
         # One tree may have kept a discarded write (ZOOKEEPER-1549), unless a digest speaks for it.
-        holders = {other.server for other in others if _has_write_between(other, before, after)}
+        holders = {other.server for other in others if _has_applied_between(other, before, after)}
         holders |= {
             other.server for other in others if has_more and clip_runs(other.runs, before + 1, after - 1)
         }
@@ -93,13 +107,12 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
 
 
-def _has_write_between(disk: Disk, before: int, after: int) -> bool:
+def _has_applied_between(disk: Disk, before: int, after: int) -> bool:
     """Return whether a disk that has reached ``after`` shows a write before it, and fails no digest."""
     if not (before < disk.snapshot_zxid and after <= disk.last_zxid and disk.is_sound) or disk.mismatch:
         return False
     with suppress(UnreadableError):
-        stats = disk.read_stats().values()
-        return any(before < zxid < after for stat in stats for zxid in (stat.czxid, stat.mzxid, stat.pzxid))
+        return has_write_between(disk.build_tree(), before, after)
     return False
 
 

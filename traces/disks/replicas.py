@@ -42,7 +42,7 @@ from zabcheck.traces.disks.replica_rebuild import (
     starts_at_empty_tree,
 )
 from zabcheck.traces.disks.tree_diff import diff_trees
-from zabcheck.traces.disks.wrong_replicas import find_incomplete_servers
+from zabcheck.traces.disks.wrong_replicas import drop_refuted_links, find_incomplete_servers
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
@@ -216,6 +216,9 @@ class _Comparator:
             else:
                 aliases = {snapshot.file_zxid: snapshot.start} if snapshot else {}
                 disk.links = list(find_links(disk.runs, [zxid for zxid, _ in disk.snapshots], aliases))
+            if snapshot:
+                get_tree = partial(attrgetter("tree.packed"), snapshot)
+                disk.links = drop_refuted_links(disk.links, snapshot.start, self._list_runs(server), get_tree)
             if snapshot is None:
                 self._skipped.setdefault(
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY

@@ -15,18 +15,27 @@ if TYPE_CHECKING:
 
 
 def may_precede(older: Disk, newer: Disk) -> bool:
-    """Return whether the trees support that one history continues the other."""
-    return have_same_beginning(older, newer) and not list_missed_writes(older, newer)
+    """Return whether the trees support that one history continues the other.
+
+    The older disk must have each znode of the newer that was created by its last zxid, and there must be one.
+    """
+    own, surviving = _list_creations(older, newer)
+    return surviving <= own and bool(surviving or not own) and not list_missed_writes(older, newer)
 
 
 def have_same_beginning(older: Disk, newer: Disk) -> bool:
-    """Return whether the older disk has each znode of the newer that was created by its last zxid, and there is one."""
-    last = older.covered_or_logged_zxid
-    own, surviving = (
-        {(path, stat.czxid, stat.ctime) for path, stat in disk.read_stats().items() if 0 < stat.czxid <= last}
-        for disk in (older, newer)
+    """Return whether the trees share a znode, and have no different ones that were created by one zxid."""
+    own, surviving = _list_creations(older, newer)
+    return bool(own & surviving) and {czxid for czxid, *_ in own}.isdisjoint(
+        czxid for czxid, *_ in surviving - own
     )
-    return surviving <= own and bool(surviving or not own)
+
+
+def _list_creations(older: Disk, newer: Disk) -> Iterator[set[tuple[int, int, str]]]:
+    """Yield the znodes of each disk that were created by the last zxid of the older one."""
+    for disk in (older, newer):
+        stats, last = disk.read_stats(), older.covered_or_logged_zxid
+        yield {(stat.czxid, stat.ctime, path) for path, stat in stats.items() if 0 < stat.czxid <= last}
 
 
 def list_missed_writes(older: Disk, newer: Disk) -> list[str]:

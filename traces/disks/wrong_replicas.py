@@ -19,18 +19,18 @@ from zabcheck.formats.transactions import (
     decode_txn,
     list_changed_paths,
 )
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.tree_diff import build_difference
-from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
+from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from zabcheck.formats.disk.snapshot import StatPersisted
-    from zabcheck.traces.disks.replay_plan import History
+    from zabcheck.traces.disks.replay_plan import History, Link
     from zabcheck.traces.disks.tree_diff import TreeDiff
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
 
@@ -106,6 +106,25 @@ def has_reached(tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collectio
     stats = (unpack_node(node).stat for node in tree.values())
     later = exclude(zxids, ends)
     return not (later and exclude(later, {max(stat.mzxid, stat.pzxid) for stat in stats}))
+
+
+def has_write_between(tree: Mapping[str, bytes], before: int, after: int) -> bool:
+    stats = (unpack_node(node).stat for node in tree.values())
+    return any(before < zxid < after for stat in stats for zxid in (stat.czxid, stat.mzxid, stat.pzxid))
+
+
+def drop_refuted_links(
+    links: Iterable[Link], start: int, runs: Sequence[LogRun], get_tree: Callable[[], Mapping[str, bytes]]
+) -> list[Link]:
+    """Omit the links before a snapshot that skip records which its tree has, because a log was deleted since."""
+    return [
+        link
+        for link in links
+        if link.is_certain
+        or link.after > start
+        or get_counter(link.after) != 1
+        or not (clip_runs(runs, link.before + 1, link.after - 1) and has_write_between(get_tree(), *link[:2]))
+    ]
 
 
 def _shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:

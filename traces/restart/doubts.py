@@ -102,9 +102,8 @@ class TreeComparer:
         key, names = self._identify(numbered), self._list_names(numbered.values())
         for compared, result in self._results.items():
             is_part = names <= frozenset().union(*(files for _, files in compared))
-            if is_part and not (
-                result.difference_count or result.digest_mismatches or _list_other_histories(result)
-            ):
+            is_all_compared = all(each.reason is SkipReason.EMPTY for each in result.skipped)
+            if is_part and is_all_compared and not (result.difference_count or result.digest_mismatches):
                 return result
         if key not in self._results:
             self._results[key] = compare_replicas(
@@ -159,12 +158,13 @@ class TreeComparer:
 
 
 def _select_for_replay(disks: Mapping[int, Disk]) -> list[int]:
-    """Return the disks to compare. Of those with only an empty snapshot, one suffices if their epochs end alike."""
+    """Return the disks to compare. Of those that replay the same logs on an empty snapshot, the longest suffices."""
     links = {(link.after, link.before) for disk in disks.values() for link in disk.links}
     if len(dict(links)) < len(links):
         return list(disks)
     own = [sid for sid, disk in disks.items() if disk.covered_zxid]
-    return own and own + sorted(disks.keys() - own, key=lambda sid: (disks[sid].last_zxid, sid))[-1:]
+    others = sorted(disks.keys() - own, key=lambda sid: (disks[sid].last_zxid, sid))
+    return own and [*own, *{tuple(run.first for run in disks[sid].runs[:1]): sid for sid in others}.values()]
 
 
 def _list_other_histories(trees: ReplicaComparison) -> tuple[int, ...]:

@@ -29,7 +29,7 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
                 continue
             if disk.mismatch and not older.mismatch:
                 return older
-            if {*disk.build_tree()} < {*older.build_tree()} and has_lost_znodes(disk, older, supplied):
+            if not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied):
                 return older
     return None
 
@@ -59,7 +59,12 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
     parents = {path: parent for path in lost if (parent := get_parent_path(path)) in own}
     if not lost or any(stat.ephemeral_owner for stat in lost.values()):
         return False
-    if not all(lost[path].czxid <= own[each].pzxid <= whole[each].pzxid for path, each in parents.items()):
+    # A delete would leave a pzxid that neither the other tree nor a create explains.
+    czxids = {stat.czxid for stat in own.values()}
+    pzxids = ((lost[path].czxid, own[each].pzxid, whole[each].pzxid) for path, each in parents.items())
+    if not all(
+        czxid <= pzxid and (pzxid <= other_pzxid or pzxid in czxids) for czxid, pzxid, other_pzxid in pzxids
+    ):
         return False
     links: dict[int, list[Link]] = defaultdict(list)
     for each in supplied:

@@ -20,9 +20,10 @@ from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.lost_znodes import find_better_tree
+from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
+from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
     UNABLE_KINDS,
@@ -95,9 +96,16 @@ class StoppedEnsemble:
         folders = read_copies(self.reader, self.found)
         needed = Copies(folders, [*self.found.values()], self.epochs).needed
         # The disks with older snapshots, where those give better trees.
-        self.older = [*filter(None, self._list_better_trees(needed, [*self.found.values(), *folders]))]
+        better = self._find_better_trees(needed, [*self.found.values(), *folders])
+        self.older = [*better.values()]
         if needed or self.older:
             marked = self.trees.mark_incomplete([*self.found.values(), *needed, *self.older], what_if)
+            # A snapshot that is ahead of all logs takes part in no comparison.
+            marked |= {
+                disk: disk.add_damage(LoadFaults(tuple(list_lacking(disk, older))))
+                for disk, older in better.items()
+                if disk.snapshot_end > disk.last_zxid
+            }
             self.older = [marked[disk] for disk in self.older if marked[disk].is_sound]
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
@@ -124,16 +132,20 @@ class StoppedEnsemble:
     def sources(self) -> list[Disk]:
         return list_sources(self)
 
-    def _list_better_trees(self, copies: Sequence[Disk], supplied: Sequence[Disk]) -> Iterator[Disk | None]:
-        """Yield `find_better_tree` of the sound disks and copies. Of those with equal trees, the newest suffices."""
-        disks = {sid: disk.repaired or disk for sid, disk in self.found.items()}
+    def _find_better_trees(self, copies: Sequence[Disk], supplied: Sequence[Disk]) -> dict[Disk, Disk]:
+        """Return `find_better_tree` by sound disk or copy. Of those with equal trees, the newest suffices."""
+        sound = [disk for disk in (*self.found.values(), *copies) if (disk.repaired or disk).is_sound]
         agreeing = [
-            disks.pop(sid) for sid in self.replicas.agreeing_servers if sid in disks and disks[sid].is_sound
+            disk for disk in sound if disk.server in self.replicas.agreeing_servers and disk not in copies
         ]
-        newest = sorted(agreeing, key=lambda disk: (disk.current_epoch, disk.last_zxid))[-1:]
+        lagging = sorted(agreeing, key=lambda disk: (disk.current_epoch, disk.last_zxid))[:-1]
         pool = [disk.repaired or disk for disk in supplied]
-        for disk in (*newest, *disks.values(), *copies):
-            yield find_better_tree(self.reader, disk, pool) if disk.is_sound else None
+        found = (
+            (disk, find_better_tree(self.reader, disk.repaired or disk, pool))
+            for disk in sound
+            if disk not in lagging
+        )
+        return {disk: older for disk, older in found if older}
 
     def list_rivals(self, disk: Disk) -> list[Disk]:
         """Return the supplied trees with other data than this one."""
