@@ -372,11 +372,13 @@ class _Comparator:
             incomplete = ()
         if not diff.difference_count:
             self._mismatches += filter(None, map(self._confirm_inherited_mismatch, trees))
+        is_replayed = any(not tree.snapshot_start for tree in trees)
         # A transaction's digest describes its leader's tree, so it accuses nobody if that may be an incomplete one.
         self._mismatches += [
             replace(
                 tree.mismatch,
-                may_be_leaders=not diff.difference_count and self._may_exceed_leader(tree, history),
+                may_be_leaders=not diff.difference_count
+                and self._may_exceed_leader(tree, history, is_replayed=is_replayed),
             )
             for tree in trees
             if tree.mismatch
@@ -404,12 +406,17 @@ class _Comparator:
             return None
         return replace(mismatch, server=tree.server) if self._fits_older_snapshot(tree, mismatch) else None
 
-    def _may_exceed_leader(self, tree: RebuiltTree, history: History) -> bool:
-        """Return whether nothing shows that the tree is at fault. A digest is a sum, to which each znode adds."""
+    def _may_exceed_leader(self, tree: RebuiltTree, history: History, *, is_replayed: bool) -> bool:
+        """Return whether nothing shows that the tree is at fault. A digest is a sum, to which each znode adds.
+
+        If the tree ``is_replayed`` from the empty one on some server, no older snapshot can be better.
+        """
         mismatch = tree.mismatch
         if mismatch is None or mismatch.is_in_snapshot or mismatch.actual < mismatch.expected:
             return False
-        return self._stays_within(history, tree) and not self._fits_older_snapshot(tree, mismatch)
+        return self._stays_within(history, tree) and (
+            is_replayed or not self._fits_older_snapshot(tree, mismatch)
+        )
 
     def _fits_older_snapshot(self, tree: RebuiltTree, mismatch: DigestMismatch) -> bool:
         for zxid, source in self._disks[tree.server].snapshots:

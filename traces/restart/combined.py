@@ -29,7 +29,7 @@ class LogChain:
     A log can be cut at its end, but not at its start. If disks disagree on the end of an epoch, the base decides.
     """
 
-    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk]) -> None:
+    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, may_guess: bool = False) -> None:
         self._holder = holder
         self._disks = [holder]
         for disk in dict.fromkeys((base, *others)):
@@ -37,7 +37,8 @@ class LogChain:
                 self._disks.append(disk)
         self._runs = [(run, disk) for disk in self._disks for run in disk.runs]
         links = select_epoch_links(
-            (link for disk in self._disks for link in disk.links), (run for run, _ in self._runs)
+            (link for disk in self._disks for link in (*disk.links, disk.last_link) if link),
+            (run for run, _ in self._runs),
         ) | select_epoch_links(base.links, base.runs)
         # The holder's logs also show the order of the records before its oldest snapshot.
         own = (
@@ -49,23 +50,24 @@ class LogChain:
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         if link := base.last_link:
             self._before[link.after] = link.before
-        # A base that ends within the holder's gap may fill it, which `combine` verifies.
-        gap = holder.recovery
-        if (
-            gap.resumes_at
-            and get_counter(gap.resumes_at) == 1
-            and (gap.last_readable or 0) < base.last_zxid < gap.resumes_at
-        ):
-            self._before.setdefault(gap.resumes_at, base.last_zxid)
+        # The base's last record before an epoch may be its predecessor, which `build_disk` verifies.
+        starts = {run.first for run, _ in self._runs if get_counter(run.first) == 1} - self._before.keys()
+        guessed = starts if may_guess else starts & {holder.recovery.resumes_at}
+        self._guesses = {
+            after: before
+            for after in guessed
+            if (before := max((run.last for run in base.runs if run.last < after), default=0))
+        }
+        self._before |= self._guesses
         self._segments = list(self._walk()) if base in self._disks else []
         files = {file.basename: file for file in base.files}
-        starts = {
+        lasts = {
             files[each.name]: find_snapshot_start(each.event.zxid, each.event.digest_zxid)
             for each in base.directory.without_stray_snapshots().snapshots
             if each.event.valid
         }
         # The base's snapshots from which the logs lead to the end, the oldest first, with their last transactions.
-        self.snapshots = {file: start for file, start in starts.items() if self._select_segments(start)}
+        self.snapshots = {file: start for file, start in lasts.items() if self._select_segments(start)}
 
     def _find_previous(self, zxid: int) -> int | None:
         return self._before.get(zxid, zxid - 1 if get_counter(zxid) > 1 else None)
@@ -104,6 +106,15 @@ class LogChain:
         logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
         epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
         disk = reader.read_repaired(holder.server, [snapshot, *logs, *epochs], DiskKind.COPIED)
+        for after in self._guesses.keys() & {
+            run.first for run in disk.runs if run.first > disk.snapshot_zxid
+        }:
+            # The holder is known to lack something there, so a guess need only fail no digest.
+            is_gap = after == holder.recovery.resumes_at and not (
+                disk.mismatch and disk.mismatch.zxid == after
+            )
+            if not (is_gap or after in disk.digests.verified_epoch_starts):
+                return None
         torn = disk.cut or next((each for each in logs.values() if each == holder.cut), None)
         cuts = tuple(each for each in logs.values() if each and each != torn)
         return replace(disk, cut=torn, cuts=cuts, is_combined=True) if disk.is_sound else None
@@ -129,6 +140,4 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     if base.snapshot not in chain.snapshots or base.recovery.damage:
         return None
     disk = chain.build_disk(reader, base.snapshot)
-    if disk is None or (disk.mismatch and disk.mismatch.zxid == holder.recovery.resumes_at):
-        return None
-    return disk if mark_gap(disk, others) is disk else None
+    return disk if disk and mark_gap(disk, others) is disk else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
+from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
@@ -36,9 +37,10 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
 
 def _list_older_disks(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Iterator[Disk]:
     """Yield the disk with the oldest snapshot of each supplied one from which the logs lead to its end."""
-    chains = (LogChain(disk, base, supplied) for base in dict.fromkeys((disk, *supplied)))
-    oldest = [(start, file, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]]
-    for start, snapshot, chain in sorted(oldest, key=lambda each: each[0]):
+    bases = product((True, False), dict.fromkeys((*supplied, disk)))
+    chains = (LogChain(disk, base, supplied, may_guess=may_guess) for may_guess, base in bases)
+    oldest = {file: (start, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]}
+    for snapshot, (start, chain) in sorted(oldest.items(), key=lambda item: item[1][0]):
         older = chain.build_disk(reader, snapshot) if start < disk.covered_zxid else None
         if older and older.snapshot_end <= disk.last_zxid:
             yield older

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.zxids import get_counter
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
@@ -350,6 +350,11 @@ class _Planner:
         paths = list(dict.fromkeys(found))
         extra = sorted({path for each in rivals if not paths for path in list_lacking(each, kept)})
         lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
+        revived = self._select_held(kept, *OMITTED)
+        # Without a log that links a later epoch to this history, any part of it may be the one that was omitted.
+        later = (each for each in rivals if get_epoch(each.last_zxid) > kept.current_epoch)
+        if not revived and any(not ensemble.trees.compare([kept, each]).replicas[1:] for each in later):
+            revived = self._select_held(kept, *Fate)
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())
@@ -362,6 +367,6 @@ class _Planner:
             is_other_history=bool(rivals),
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
-            revived=tuple(ranges[txn] for txn in sorted(self._select_held(kept, *OMITTED))),
+            revived=tuple(ranges[txn] for txn in sorted(revived)),
             extra_paths=tuple(map(ensemble.recording.redact_znode_path, extra[:MAX_PATHS])),
         )

@@ -41,8 +41,16 @@ class Ranges:
 
     def __init__(self, disks: Sequence[Disk]) -> None:
         runs = [run for disk in disks for run in disk.runs]
-        links = select_epoch_links([link for disk in disks for link in disk.links], runs)
-        self._linked_epochs = {0, *links}
+        found = [link for disk in disks for link in disk.links]
+        links = select_epoch_links(found, runs)
+        # An epoch may also follow transactions that only a snapshot has, if some disk shows a later end before it.
+        later = (
+            each.after
+            for each in links.values()
+            for link in found
+            if link.after == each.after and link.before > each.before
+        )
+        self._linked_epochs = {0, *links} - {*map(get_epoch, later)}
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}

@@ -13,6 +13,9 @@ from tests.traces.restart.drawn.trial import Trial
 
 TAIL = 0x100000002
 NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
+# Seeds that have found faults.
+WITH_FEATURES = (50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138, 51106, 51132, 51146)
+WITH_FEATURES += (60028, 60034, 60083, 60105, 60115, 60341, 61021, 61032, 61132, 61137)
 WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 20348, 30113)
 
 
@@ -20,26 +23,7 @@ WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 
     "seed",
     [
         pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
-        for n in (
-            *range(14),
-            *WITHOUT_FEATURES,
-            50024,
-            50040,
-            50048,
-            50090,
-            50096,
-            50117,
-            50119,
-            50138,
-            51106,
-            51132,
-            51146,
-            60028,
-            60034,
-            60083,
-            60105,
-            60115,
-        )
+        for n in (*range(14), *WITHOUT_FEATURES, *WITH_FEATURES)
     ],
 )
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
