@@ -12,18 +12,17 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
-from zabcheck.traces.disks.wrong_replicas import drop_refuted_links, has_write_between
+from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_refuted_links, list_written_zxids
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping
 
     from zabcheck.formats.transactions import TxnBody
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.readers.disks.log_index import LogRun
     from zabcheck.traces.results.replicas import ReplicaComparison
 
 # The records of an epoch in which versions are compared. They are decoded in Python.
@@ -32,19 +31,16 @@ MAX_COMPARED_RECORDS = 10_000
 
 def mark_gaps(disks: Mapping[int, Disk], replicas: ReplicaComparison) -> dict[int, Disk]:
     """Return the disks without refuted links, and with `mark_gap` unless a digest confirms their trees."""
-    runs = [run for disk in disks.values() for run in disk.runs]
-    disks = {sid: _drop_refuted_links(disk, runs) for sid, disk in disks.items()}
+    disks = {sid: drop_refuted_links(disk) for sid, disk in disks.items()}
     verified = () if replicas.is_diverged else replicas.verified_snapshots
     return {sid: disk if sid in verified else mark_gap(disk, disks.values()) for sid, disk in disks.items()}
 
 
-def _drop_refuted_links(disk: Disk, runs: Sequence[LogRun]) -> Disk:
+def drop_refuted_links(disk: Disk) -> Disk:
     with suppress(UnreadableError):
-        links = drop_refuted_links(disk.links, disk.covered_zxid, runs, disk.build_tree)
-        if len(links) < len(disk.links):
-            return replace(
-                disk, links=links, repaired=disk.repaired and _drop_refuted_links(disk.repaired, runs)
-            )
+        if refuted := list_refuted_links(disk.links, disk.covered_zxid, disk.build_tree):
+            links = [link for link in disk.links if link not in refuted]
+            return replace(disk, links=links, repaired=disk.repaired and drop_refuted_links(disk.repaired))
     return disk
 
 
@@ -112,7 +108,7 @@ def _has_applied_between(disk: Disk, before: int, after: int) -> bool:
     if not (before < disk.snapshot_zxid and after <= disk.last_zxid and disk.is_sound) or disk.mismatch:
         return False
     with suppress(UnreadableError):
-        return has_write_between(disk.build_tree(), before, after)
+        return has_zxid_between(list_written_zxids(disk.build_tree()), before, after)
     return False
 
 

@@ -42,10 +42,10 @@ from zabcheck.traces.disks.replica_rebuild import (
     starts_at_empty_tree,
 )
 from zabcheck.traces.disks.tree_diff import diff_trees
-from zabcheck.traces.disks.wrong_replicas import drop_refuted_links, find_incomplete_servers
+from zabcheck.traces.disks.wrong_replicas import find_incomplete_servers, list_refuted_links
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
-from zabcheck.traces.readers.disks.log_index import index_logs, read_segments
+from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs, read_segments
 from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, decode_known_txn
 from zabcheck.traces.readers.supervision import report_progress
@@ -217,8 +217,7 @@ class _Comparator:
                 aliases = {snapshot.file_zxid: snapshot.start} if snapshot else {}
                 disk.links = list(find_links(disk.runs, [zxid for zxid, _ in disk.snapshots], aliases))
             if snapshot:
-                get_tree = partial(attrgetter("tree.packed"), snapshot)
-                disk.links = drop_refuted_links(disk.links, snapshot.start, self._list_runs(server), get_tree)
+                self._drop_refuted_links(server, snapshot)
             if snapshot is None:
                 self._skipped.setdefault(
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
@@ -232,6 +231,13 @@ class _Comparator:
         runs = [run for disk in self._disks.values() for run in disk.runs]
         explained = (link for disk in self._disks.values() if disk.snapshots for link in disk.links)
         self._epoch_links = select_epoch_links(self._list_links(), runs) | select_epoch_links(explained, runs)
+
+    def _drop_refuted_links(self, server: int, snapshot: LoadedSnapshot) -> None:
+        """Drop the refuted links that would make a replay skip records. The others are not worth reading the tree."""
+        disk, runs = self._disks[server], self._list_runs(server)
+        skipping = (link for link in disk.links if clip_runs(runs, link.before + 1, link.after - 1))
+        refuted = list_refuted_links(skipping, snapshot.start, lambda: snapshot.tree.packed)
+        disk.links = [link for link in disk.links if link not in refuted]
 
     def _index_logs(self, server: int, on_progress: Callable[[str], None]) -> None:
         disk = self._disks[server]

@@ -6,6 +6,7 @@ since a leader passes its tree on by SNAP. So each difference needs evidence of 
 
 from __future__ import annotations
 
+from bisect import bisect_left, bisect_right
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -19,10 +20,10 @@ from zabcheck.formats.transactions import (
     decode_txn,
     list_changed_paths,
 )
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.tree_diff import build_difference
-from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
+from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
@@ -108,23 +109,27 @@ def has_reached(tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collectio
     return not (later and exclude(later, {max(stat.mzxid, stat.pzxid) for stat in stats}))
 
 
-def has_write_between(tree: Mapping[str, bytes], before: int, after: int) -> bool:
+def list_written_zxids(tree: Mapping[str, bytes]) -> list[int]:
+    """Return the transactions that the Stats show, in order."""
     stats = (unpack_node(node).stat for node in tree.values())
-    return any(before < zxid < after for stat in stats for zxid in (stat.czxid, stat.mzxid, stat.pzxid))
+    return sorted({zxid for stat in stats for zxid in (stat.czxid, stat.mzxid, stat.pzxid)})
 
 
-def drop_refuted_links(
-    links: Iterable[Link], start: int, runs: Sequence[LogRun], get_tree: Callable[[], Mapping[str, bytes]]
+def has_zxid_between(zxids: Sequence[int], before: int, after: int) -> bool:
+    return bisect_right(zxids, before) < bisect_left(zxids, after)
+
+
+def list_refuted_links(
+    links: Iterable[Link], start: int, get_tree: Callable[[], Mapping[str, bytes]]
 ) -> list[Link]:
-    """Omit the links before a snapshot that skip records which its tree has, because a log was deleted since."""
-    return [
+    """Return the links before a snapshot that skip writes which its tree has, because a log was deleted since."""
+    earlier = [
         link
         for link in links
-        if link.is_certain
-        or link.after > start
-        or get_counter(link.after) != 1
-        or not (clip_runs(runs, link.before + 1, link.after - 1) and has_write_between(get_tree(), *link[:2]))
+        if not link.is_certain and FIRST_ZXID < link.after <= start and get_counter(link.after) == 1
     ]
+    zxids = list_written_zxids(get_tree()) if earlier else []
+    return [link for link in earlier if has_zxid_between(zxids, link.before, link.after)]
 
 
 def _shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted) -> bool:

@@ -40,11 +40,11 @@ class LogChain:
             (link for disk in self._disks for link in (*disk.links, disk.last_link) if link),
             (run for run, _ in self._runs),
         ) | select_epoch_links(base.links, base.runs)
-        # The holder's logs also show the order of the records before its oldest snapshot.
+        # A disk without a snapshot has no links, but its logs show the order of their records.
         own = (
             each
             for each in find_links(holder.runs, [0], {})
-            if each.before and each.after != holder.recovery.resumes_at
+            if each.before and not holder.snapshot and each.after != holder.recovery.resumes_at
         )
         links = select_epoch_links(own, holder.runs) | links
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
@@ -136,7 +136,7 @@ class LogChain:
 
 def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]) -> Disk | None:
     """Return a sound disk with the end of ``holder`` and the snapshot that ``base`` loads, if the logs link them."""
-    chain = LogChain(holder, base, others)
+    chain = LogChain(holder, base, others, may_guess=True)
     if base.snapshot not in chain.snapshots or base.recovery.damage:
         return None
     disk = chain.build_disk(reader, base.snapshot)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.gaps import mark_gap
+from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unlinked import list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.restart.doubts import compare_logs
@@ -31,7 +31,9 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
         if parts and (whole := _put_back(reader, found[sid], parts)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
                 own[whole] = own.pop(part)
-        folders |= {mark_gap(copy, found.values()): folder for copy, folder in own.items()}
+        folders |= {
+            mark_gap(drop_refuted_links(copy), found.values()): folder for copy, folder in own.items()
+        }
     return folders
 
 

@@ -79,7 +79,13 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
         if each.is_sound and not any(map(each.build_tree().__contains__, lost))
     }
     creates = [stat.czxid for stat in lost.values()]
-    if not has_reached(disk.build_tree(), creates, ends):
+    # A discarded create stays in the snapshot of one server (ZOOKEEPER-1549).
+    holders = {
+        each.server
+        for each in supplied
+        if each.covered_zxid >= max(creates) and all(map(each.build_tree().__contains__, lost))
+    }
+    if len(holders) < 2 and not has_reached(disk.build_tree(), creates, ends):
         return False
     segments = (part for each in supplied for part in clip_runs(each.runs, min(creates), last))
     return not any(

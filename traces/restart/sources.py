@@ -5,8 +5,11 @@ from __future__ import annotations
 from itertools import product
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.gaps import may_fill_gap
+from zabcheck.traces.disks.unlinked import have_same_beginning
 from zabcheck.traces.restart.combined import combine
+from zabcheck.traces.restart.lost_znodes import list_lacking
 
 if TYPE_CHECKING:
     from zabcheck.traces.disks.account import Disk
@@ -33,13 +36,23 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
             if (
                 base not in equals
                 and (base.snapshot_end <= disk.last_zxid or base.snapshot_end == unlogged)
-                and (not disk.is_sound or _shares_history(base, disk))
                 and all(_may_be_better(base, each, ensemble) for each in equals)
+                and (not disk.is_sound or _shares_history(base, disk) or _shares_znodes(base, disk))
                 and (combined := combine(ensemble.reader, disk, base, supplied))
             ):
                 equals.append(combined)
                 sources.append(combined)
-    return sources
+    # A fuzzy snapshot has a consistent tree only with the records up to its end.
+    ends = [disk.last_zxid for disk in sources]
+    return [
+        disk
+        for disk in sources
+        if not any(
+            disk.last_zxid < disk.snapshot_end <= end
+            for end in ends
+            if get_epoch(end) == get_epoch(disk.snapshot_end)
+        )
+    ]
 
 
 def _shares_history(base: Disk, disk: Disk) -> bool:
@@ -48,6 +61,11 @@ def _shares_history(base: Disk, disk: Disk) -> bool:
         max(one.first, other.first, base.covered_zxid) <= min(one.last, other.last)
         for one, other in product(base.runs, disk.runs)
     )
+
+
+def _shares_znodes(base: Disk, disk: Disk) -> bool:
+    """Return whether a base without logs, which can share no record, has the early znodes of the disk."""
+    return not (base.runs or list_lacking(base, disk)) and have_same_beginning(base, disk)
 
 
 def _may_be_better(disk: Disk, kept: Disk, ensemble: StoppedEnsemble) -> bool:

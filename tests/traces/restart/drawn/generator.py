@@ -2,12 +2,14 @@
 
 from copy import deepcopy
 from dataclasses import dataclass, field
+from itertools import count
 from struct import pack
 
 from tests.traces.replica_files import SESSIONS, Leader, compute_digest, encode_snapshot
 from tests.traces.zookeeper_files import log
 
 VICTIM = "/victim"  # the first transaction creates it, and a wrong replica lacks it
+MAX_LAG = 3  # the most transactions that enter a fuzzy snapshot
 DAMAGE = ("wipe", "restore", "old copy", "moved logs", "empty log", "torn log", "epoch file")
 # By name, the share of the seeds that have it. They use a second random sequence, so a seed keeps its history.
 FEATURES = {"no digests": 0.25, "fuzzy snapshots": 0.4, "lost logs": 0.25, "spreading damage": 0.2}
@@ -140,9 +142,9 @@ class Ensemble:
         """Return the last transaction that a server has applied while it wrote a snapshot."""
         if "fuzzy snapshots" not in self.features:
             return zxid
-        lag = self.lags.setdefault(zxid, self.second.randrange(4))
+        lag = self.lags.setdefault(zxid, self.second.randrange(MAX_LAG + 1))
         applied = self.committed & {each for log in disk.logs for each in log}
-        return next(end for end in range(zxid, zxid + 4) if end == zxid + lag or end + 1 not in applied)
+        return next(end for end in count(zxid) if end == zxid + lag or end + 1 not in applied)
 
     def encode(self, disk):
         files = {"currentEpoch": b"%d" % disk.current, "acceptedEpoch": b"%d" % disk.accepted}

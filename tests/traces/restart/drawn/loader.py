@@ -23,6 +23,17 @@ def read_snapshot(content):
     return tree
 
 
+def replay(tree, records):
+    tree = dict(tree)
+    for record in (each for each in records if each.kind in (CREATE, DELETE, SET_DATA)):
+        path = read_buffer(stream := BytesIO(record.body)).decode()
+        if record.kind == DELETE:
+            tree.pop(path, None)
+        elif record.kind == CREATE or path in tree:
+            tree[path] = read_buffer(stream)
+    return tree
+
+
 class Image:
     """The files of a disk or of a copy, and the state of a server that starts from them."""
 
@@ -34,14 +45,8 @@ class Image:
         self.snapshots = {zxid: tree for zxid, tree in trees.items() if tree}
         self.base = max(self.snapshots, default=0)
         self.last = max([self.base, *self.records])
-        self.tree = dict(self.snapshots.get(self.base, {}))
-        for zxid, record in sorted(self.records.items()):
-            if zxid > self.base and record.kind in (CREATE, DELETE, SET_DATA):
-                path = read_buffer(stream := BytesIO(record.body)).decode()
-                if record.kind == DELETE:
-                    self.tree.pop(path, None)
-                elif record.kind == CREATE or path in self.tree:
-                    self.tree[path] = read_buffer(stream)
+        later = (record for zxid, record in sorted(self.records.items()) if zxid > self.base)
+        self.tree = replay(self.snapshots.get(self.base, {}), later)
         epochs = {path.name: int(files[path] or -1) for path in files if path.name.endswith("Epoch")}
         self.current = epochs.get("currentEpoch", self.last >> 32)
         self.accepted = epochs.get("acceptedEpoch", self.last >> 32)

@@ -2,8 +2,8 @@
 
 from itertools import combinations
 
-from tests.traces.restart.drawn.generator import VICTIM
-from tests.traces.restart.drawn.loader import load_copies, load_disks
+from tests.traces.restart.drawn.generator import MAX_LAG, VICTIM
+from tests.traces.restart.drawn.loader import load_copies, load_disks, replay
 
 
 def report(kind, zxids):
@@ -70,20 +70,45 @@ class Oracle:
         sound = {zxid for each in self.images for zxid, tree in each.snapshots.items() if VICTIM in tree}
         return any(histories[image.base] ^ histories[zxid] <= self.logged for zxid in sound | {0})
 
+    def is_completed(self, disk, elections):
+        """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
+        for leader, _ in elections:
+            diff = (record for zxid, record in sorted(leader.records.items()) if zxid > disk.last)
+            if not self.is_sound(leader) or replay(disk.tree, diff) != leader.tree:
+                return False
+        return True
+
     def list_kept(self, disks, steps):
         histories = [self.truth.histories[leader.last] for leader, _ in elect(disks, steps)]
         return frozenset.intersection(*histories or [frozenset()])
 
-    def check_service(self, disks, steps):
-        """Yield the faults that no choice excuses. ``disks`` are those after the steps."""
+    def list_later_trees(self, image):
+        """Return the right trees from the end of an image to the last write that can have entered its snapshot."""
+        return [
+            tree
+            for zxid in range(image.last, image.last + MAX_LAG + 1)
+            if (tree := self.truth.trees.get(zxid))
+        ]
+
+    def is_partial(self, image):
+        """Return whether each znode is as in one of `list_later_trees`."""
+        trees = [{path: node.data for path, node in tree.items()} for tree in self.list_later_trees(image)]
+        paths = set(image.tree).union(*trees)
+        return all(image.tree.get(path) in [tree.get(path) for tree in trees] for path in paths)
+
+    def check_service(self, disks, steps, *, may_be_partial=False):
+        """Yield the faults that no choice excuses. ``disks`` are those after the steps.
+
+        A fallback ``may_be_partial``: it says that it keeps only a part of the writes that no log has.
+        """
         started = sorted(sid for step in steps if step["kind"] == "start" for sid in step["servers"])
         if started != sorted(disks) or not any(elect(disks, steps)):
             yield "no service: the steps do not start a quorum and then all other servers"
         for sid, disk in disks.items():
             if not disk.can_start:
                 yield f"no service: server {sid} cannot start"
-            elif self.is_evidently_wrong(disk):  # a follower keeps its tree after a DIFF
-                yield f"wrong tree: server {sid}"
+            elif self.is_evidently_wrong(disk) and not self.is_completed(disk, elect(disks, steps)):
+                yield from [f"wrong tree: server {sid}"] * (not (may_be_partial and self.is_partial(disk)))
         accepted = max(each.accepted for each in self.images)
         for leader, epoch in elect(disks, steps):
             if epoch <= self.epoch or (epoch <= accepted and epoch in self.truth.established):
@@ -96,13 +121,16 @@ class Oracle:
                 if applied - history and max(applied & history, default=0) in {leader.last, *leader.records}:
                     yield f"wrong tree: TRUNC cannot undo the snapshot of server {sid}"
             count = len(leader.tree or self.truth.trees[0]) + 1  # ZooKeeper counts the root twice
-            right = count, count - sum(bool(node.owner) for node in self.truth.trees[leader.last].values())
+            owned = {
+                path for tree in self.list_later_trees(leader) for path, node in tree.items() if node.owner
+            }
+            right = count, count - len(owned & leader.tree.keys())
             if (given := (steps[-1]["znode_count"], steps[-1].get("min_znode_count"))) != right:
                 yield f"wrong node count: {given} instead of {right}"
 
     def check_procedure(self, disks, procedure, *, is_choice=False):
         steps, loss = procedure["steps"], procedure["loss"]
-        yield from self.check_service(disks, steps)
+        yield from self.check_service(disks, steps, may_be_partial=bool(loss["after"]))
         for leader, _ in elect(disks, steps):
             kept = self.truth.histories[leader.last]
             lost, revived = (self.wanted | self.open) - kept, kept & self.omitted
