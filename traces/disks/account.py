@@ -82,9 +82,8 @@ class Disk:
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
     is_combined: bool = False  # whether its files were selected from those of other disks
-    cuts: Sequence[
-        tuple[str, int]
-    ] = ()  # like `cut`, for a combined disk's logs that end where the next begins
+    # Like `cut`, for the logs of a combined disk that must end where the next one begins.
+    cuts: Sequence[tuple[str, int]] = ()
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)

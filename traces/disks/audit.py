@@ -29,9 +29,8 @@ class Audit(NamedTuple):
     """The faults that only the account shows."""
 
     gaps: Sequence[Recovery] = ()  # of the servers that would skip the end of an epoch
-    unmatched: tuple[
-        int, ...
-    ] = ()  # the servers with writes that the leader lacks, if no log links their disks
+    # The servers with writes that the leader lacks, if no log links their disks.
+    unmatched: tuple[int, ...] = ()
 
 
 def audit_disks(

@@ -29,7 +29,7 @@ class LogChain:
     A log can be cut at its end, but not at its start. If disks disagree on the end of an epoch, the base decides.
     """
 
-    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, may_guess: bool = False) -> None:
+    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, may_guess: bool) -> None:
         self._holder = holder
         self._disks = [holder]
         for disk in dict.fromkeys((base, *others)):
@@ -50,12 +50,11 @@ class LogChain:
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         if link := base.last_link:
             self._before[link.after] = link.before
-        # The base's last record before an epoch may be its predecessor, which `build_disk` verifies.
-        starts = {run.first for run, _ in self._runs if get_counter(run.first) == 1} - self._before.keys()
-        guessed = starts if may_guess else starts & {holder.recovery.resumes_at}
+        # The base's last record before an epoch may be its predecessor. `build_disk` demands a digest for that.
+        starts = {run.first for run, _ in self._runs if may_guess and get_counter(run.first) == 1}
         self._guesses = {
             after: before
-            for after in guessed
+            for after in starts - self._before.keys()
             if (before := max((run.last for run in base.runs if run.last < after), default=0))
         }
         self._before |= self._guesses
@@ -106,18 +105,16 @@ class LogChain:
         logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
         epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
         disk = reader.read_repaired(holder.server, [snapshot, *logs, *epochs], DiskKind.COPIED)
-        for after in self._guesses.keys() & {
-            run.first for run in disk.runs if run.first > disk.snapshot_zxid
-        }:
-            # The holder is known to lack something there, so a guess need only fail no digest.
-            is_gap = after == holder.recovery.resumes_at and not (
-                disk.mismatch and disk.mismatch.zxid == after
-            )
-            if not (is_gap or after in disk.digests.verified_epoch_starts):
-                return None
+        guessed = self._guesses.keys() & {run.first for run in disk.runs if run.first > disk.snapshot_zxid}
+        if (
+            not disk.is_sound
+            or (guessed and guessed - disk.digests.verified_epoch_starts)
+            or mark_gap(disk, self._disks) is not disk
+        ):
+            return None
         torn = disk.cut or next((each for each in logs.values() if each == holder.cut), None)
         cuts = tuple(each for each in logs.values() if each and each != torn)
-        return replace(disk, cut=torn, cuts=cuts, is_combined=True) if disk.is_sound else None
+        return replace(disk, cut=torn, cuts=cuts, is_combined=True)
 
     def _cut_log(self, end: LogSegment) -> tuple[Source, tuple[str, int] | None]:
         """Return a log without the records after a segment, and the cut that gives it from the supplied file."""
@@ -139,5 +136,4 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     chain = LogChain(holder, base, others, may_guess=True)
     if base.snapshot not in chain.snapshots or base.recovery.damage:
         return None
-    disk = chain.build_disk(reader, base.snapshot)
-    return disk if disk and mark_gap(disk, others) is disk else None
+    return chain.build_disk(reader, base.snapshot)

@@ -12,7 +12,7 @@ from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.disks.account import DiskReader
-from zabcheck.traces.disks.gaps import mark_gaps
+from zabcheck.traces.disks.gaps import mark_gap, mark_gaps
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.ingest.redaction import RedactedRecording
 from zabcheck.traces.restart.abstraction import Abstraction
@@ -94,6 +94,10 @@ class StoppedEnsemble:
         marked = self.trees.mark_incomplete(found.values(), what_if)
         self.found = {sid: marked[disk] for sid, disk in found.items()}
         folders = read_copies(self.reader, self.found)
+        if folders:
+            self.found = {
+                sid: mark_gap(disk, [*self.found.values(), *folders]) for sid, disk in self.found.items()
+            }
         needed = Copies(folders, [*self.found.values()], self.epochs).needed
         # The disks with older snapshots, where those give better trees.
         better = self._find_better_trees(needed, [*self.found.values(), *folders])

@@ -240,13 +240,16 @@ def test_a_snapshot_that_is_ahead_of_all_logs_may_have_half_of_a_write(size, has
 
 
 @both
-def test_a_backup_fills_a_gap_that_all_disks_share(has_digests, tmp_path):
+def test_a_backup_fills_a_shared_gap_if_a_digest_confirms_that(has_digests, tmp_path):
     first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c")
     leader.start_epoch(first[-1])
     write_parts(tmp_path, leader, *[(0, first[:1], create_nodes(leader, "/d", "/e"))] * 3)
     leader.write_snapshot(tmp_path / "s1/backup", 0)
     leader.write_log(tmp_path / "s1/backup", first)
-    assert carry_out(tmp_path) == [get_data(leader)] * 3
+    if has_digests:
+        assert carry_out(tmp_path) == [get_data(leader)] * 3
+    else:  # the end of the backup may have been discarded
+        assert "unseen commits" in [each.kind for each in check(tmp_path).plan.doubts]
 
 
 @both

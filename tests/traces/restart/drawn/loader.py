@@ -66,7 +66,7 @@ def load_disks(hosts):
 def load_copies(hosts):
     """Yield the folders that were set aside, and moved logs with the rest of their disk."""
     for home in sorted(hosts.iterdir()):
-        for name in sorted({path.name for path in home.glob("data*/version-2.*") if ".new" not in path.name}):
-            yield Image(home.glob(f"data*/{name}/*"))
+        for name in sorted({path.name for path in home.glob("**/version-2.*") if ".new" not in path.name}):
+            yield Image(home.glob(f"**/{name}/*"))
         if moved := list(home.glob("backup/version-2/*")):
             yield Image(moved + list_disk_files(home))

@@ -39,6 +39,9 @@ def collect(hosts, recording):
             shutil.copy(home / name, target.parent)
         for path in list_disk_files(home):
             shutil.copy(path, target)
+        for folder in home.glob("data*/version-2.*"):
+            if ".new-z" not in folder.name:
+                shutil.copytree(folder, target.with_name(folder.name), dirs_exist_ok=True)
     return recording
 
 
