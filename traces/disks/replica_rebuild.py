@@ -94,11 +94,14 @@ class RebuiltTree:
     # Whether `txn_mismatch` began while a write to the root may have been outstanding. ``PrepRequestProcessor`` tracks
     # the root as both "" and "/", so a healthy leader then computes wrong digests until its queue drains.
     follows_root_write: bool = False
-    # The zxids with counter 1 at which the digest matched.
+    # The zxids with counter 1 at which the digest matched, or differed by the same amount as one record earlier.
+    # A digest is a sum over the znodes, so a record that is missing between the two would change that amount.
     verified_epoch_starts: set[int] = field(default_factory=set)
     snapshot_end: int = 0
     # The mismatch of a snapshot that matches its own digest, and so predates the replay. It is never cleared.
     inherited_mismatch: DigestMismatch | None = None
+    # The tree's digest minus that of the last record.
+    excess: int | None = None
 
     @property
     def mismatch(self) -> DigestMismatch | None:
@@ -108,11 +111,12 @@ class RebuiltTree:
 
     def check_digests(self, snapshot: LoadedSnapshot, zxid: int, txn_digest: int | None) -> None:
         """Compare the tree at ``zxid`` with the transaction's digest, and with the snapshot's if it has that zxid."""
-        if txn_digest == self.tree.digest:
+        earlier, self.excess = self.excess, None if txn_digest is None else self.tree.digest - txn_digest
+        if get_counter(zxid) == 1 and self.excess is not None and self.excess in (0, earlier):
+            self.verified_epoch_starts.add(zxid)
+        if self.excess == 0:
             self.verified_digests += 1
             self.has_matched_txn, self.txn_mismatch = True, None
-            if get_counter(zxid) == 1:
-                self.verified_epoch_starts.add(zxid)
             if self.tree.has_repeated_change:
                 self.snapshot_mismatch = None
         elif txn_digest is not None and self.txn_mismatch is None:
