@@ -85,9 +85,12 @@ class TreeComparer:
 
     @staticmethod
     def _list_names(disks: Iterable[Disk]) -> frozenset[str]:
-        """Return the files that determine the trees. Disks that share files may still load different snapshots."""
+        """Return the files that determine the trees. Disks that share files may still load different snapshots.
+
+        A disk without a transaction is not compared, so its snapshot does not count as loaded.
+        """
         return frozenset(
-            f"{file.name} (loaded)" if file.basename == disk.snapshot_name else file.name
+            f"{file.name} (loaded)" if disk.last_zxid and file.basename == disk.snapshot_name else file.name
             for disk in disks
             for file in disk.files
             if file.basename != ACCEPTED_EPOCH
