@@ -29,8 +29,8 @@ class LogChain:
     A log can be cut at its end, but not at its start. If disks disagree on the end of an epoch, the base decides.
     """
 
-    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, may_guess: bool) -> None:
-        self._holder = holder
+    def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, guess_from: Disk | None) -> None:
+        self._holder, self._is_own_order = holder, guess_from is holder and holder is not base
         self._disks = [holder]
         for disk in dict.fromkeys((base, *others)):
             if disk is not holder and not any(any(compare_logs([disk, each])) for each in self._disks):
@@ -50,12 +50,13 @@ class LogChain:
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         if link := base.last_link:
             self._before[link.after] = link.before
-        # The base's last record before an epoch may be its predecessor. `build_disk` demands a digest for that.
-        starts = {run.first for run, _ in self._runs if may_guess and get_counter(run.first) == 1}
+        # A disk's last record before an epoch may be its predecessor. `build_disk` demands evidence for that.
+        starts = {run.first for run, _ in self._runs if get_counter(run.first) == 1}
+        runs = guess_from.runs if guess_from else ()
         self._guesses = {
             after: before
             for after in starts - self._before.keys()
-            if (before := max((run.last for run in base.runs if run.last < after), default=0))
+            if (before := max((run.last for run in runs if run.last < after), default=0))
         }
         self._before |= self._guesses
         self._segments = list(self._walk()) if base in self._disks else []
@@ -108,13 +109,19 @@ class LogChain:
         guessed = self._guesses.keys() & {run.first for run in disk.runs if run.first > disk.snapshot_zxid}
         if (
             not disk.is_sound
-            or (guessed and guessed - disk.digests.verified_epoch_starts)
+            or (guessed and guessed - disk.digests.verified_epoch_starts and not self._adds_only_znodes(disk))
             or mark_gap(disk, self._disks) is not disk
         ):
             return None
         torn = disk.cut or next((each for each in logs.values() if each == holder.cut), None)
         cuts = tuple(each for each in logs.values() if each and each != torn)
         return replace(disk, cut=torn, cuts=cuts, is_combined=True)
+
+    def _adds_only_znodes(self, disk: Disk) -> bool:
+        """Return whether the holder's tree confirms the order of its own logs, where no digest can."""
+        if not self._is_own_order or disk.mismatch:
+            return False
+        return self._holder.build_tree().items() < disk.build_tree().items()
 
     def _cut_log(self, end: LogSegment) -> tuple[Source, tuple[str, int] | None]:
         """Return a log without the records after a segment, and the cut that gives it from the supplied file."""
@@ -133,7 +140,8 @@ class LogChain:
 
 def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]) -> Disk | None:
     """Return a sound disk with the end of ``holder`` and the snapshot that ``base`` loads, if the logs link them."""
-    chain = LogChain(holder, base, others, may_guess=True)
-    if base.snapshot not in chain.snapshots or base.recovery.damage:
-        return None
-    return chain.build_disk(reader, base.snapshot)
+    for each in () if base.recovery.damage else dict.fromkeys((base, holder)):
+        chain = LogChain(holder, base, others, guess_from=each)
+        if base.snapshot in chain.snapshots and (disk := chain.build_disk(reader, base.snapshot)):
+            return disk
+    return None

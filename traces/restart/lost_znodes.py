@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
-from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
@@ -37,8 +36,9 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
 
 def _list_older_disks(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Iterator[Disk]:
     """Yield the disk with the oldest snapshot of each supplied one from which the logs lead to its end."""
-    bases = product((True, False), dict.fromkeys((*supplied, disk)))
-    chains = (LogChain(disk, base, supplied, may_guess=may_guess) for may_guess, base in bases)
+    bases = dict.fromkeys((*supplied, disk))
+    guesses = (*((base, base) for base in bases), *((base, None) for base in bases))
+    chains = (LogChain(disk, base, supplied, guess_from=guide) for base, guide in guesses)
     oldest = {file: (start, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]}
     for snapshot, (start, chain) in sorted(oldest.items(), key=lambda item: item[1][0]):
         older = chain.build_disk(reader, snapshot) if start < disk.covered_zxid else None
