@@ -104,9 +104,8 @@ def has_reached(tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collectio
         last = {get_epoch(zxid): zxid for zxid in sorted(reached)}
         return [zxid for zxid in zxids if zxid > last.get(get_epoch(zxid), 0)]
 
-    stats = (unpack_node(node).stat for node in tree.values())
     later = exclude(zxids, ends)
-    return not (later and exclude(later, {max(stat.mzxid, stat.pzxid) for stat in stats}))
+    return not (later and exclude(later, list_written_zxids(tree)))
 
 
 def list_written_zxids(tree: Mapping[str, bytes]) -> list[int]:
