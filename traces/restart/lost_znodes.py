@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
+from functools import cache
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
@@ -73,17 +74,14 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
         links[each.server] += (link for link in each.links if link.after <= last)
     ends = {disk.covered_zxid, last, *list_confirmed_ends(links, ())}
     ends |= list_confirmed_ends({other.server: other.links}, other.digests.verified_epoch_starts)
-    ends |= {
-        each.covered_zxid
-        for each in supplied
-        if each.is_sound and not any(map(each.build_tree().__contains__, lost))
-    }
+    count_kept = cache(lambda each: len(lost.keys() & each.build_tree().keys()))
+    ends |= {each.covered_zxid for each in supplied if each.is_sound and not count_kept(each)}
     creates = [stat.czxid for stat in lost.values()]
     # A discarded create stays in the snapshot of one server (ZOOKEEPER-1549).
     holders = {
         each.server
         for each in supplied
-        if each.covered_zxid >= max(creates) and all(map(each.build_tree().__contains__, lost))
+        if each.covered_zxid >= max(creates) and count_kept(each) == len(lost)
     }
     if len(holders) < 2 and not has_reached(disk.build_tree(), creates, ends):
         return False

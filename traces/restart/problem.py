@@ -99,8 +99,8 @@ class StoppedEnsemble:
                 sid: mark_gap(disk, [*self.found.values(), *folders]) for sid, disk in self.found.items()
             }
         needed = Copies(folders, [*self.found.values()], self.epochs).needed
-        # The disks with older snapshots, where those give better trees.
         better = self._find_better_trees(needed, [*self.found.values(), *folders])
+        # The disks with older snapshots, where those give better trees.
         self.older = [*better.values()]
         if needed or self.older:
             marked = self.trees.mark_incomplete([*self.found.values(), *needed, *self.older], what_if)

@@ -19,9 +19,8 @@ if TYPE_CHECKING:
 def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
     """Return the sound disks and copies, and sound snapshots with the logs whose end only another tree has."""
     supplied = [*ensemble.repaired.values(), *ensemble.copies.folders]
-    names = {
-        file.name for disk in supplied for file in disk.files
-    }  # without those that a what-if option removes
+    # A what-if option may have removed files that an older disk needs.
+    names = {file.name for disk in supplied for file in disk.files}
     older = (disk for disk in ensemble.older if names.issuperset(file.name for file in disk.files))
     disks = [
         disk for disk in (*ensemble.repaired.values(), *ensemble.copies.needed, *older) if disk.last_zxid
