@@ -83,6 +83,10 @@ _DOUBTS = {
     ),
     DoubtKind.DAMAGED_TREE: ("an earlier replay has damaged the tree of {servers}", _RESTORE),
     DoubtKind.LOST_ZNODES: ("{detail} and the logs give data that the tree of {servers} lacks", _RESTORE),
+    DoubtKind.LOST_CREATE: (
+        "the logs create {detail} and never delete it, but the trees lack it",
+        "supply a backup whose snapshot has it or precedes it; to give it up, leave out the log that creates it",
+    ),
     DoubtKind.GAP: ("a start of {servers} would skip transactions", _RESTORE),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",

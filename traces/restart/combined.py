@@ -59,7 +59,7 @@ class LogChain:
             if (before := max((run.last for run in runs if run.last < after), default=0))
         }
         self._before |= self._guesses
-        self._segments = list(self._walk()) if base in self._disks else []
+        self.segments = list(self._walk()) if base in self._disks else []  # the last one first
         files = {file.basename: file for file in base.files}
         lasts = {
             files[each.name]: find_snapshot_start(each.event.zxid, each.event.digest_zxid)
@@ -95,9 +95,9 @@ class LogChain:
 
     def _select_segments(self, start: int) -> list[LogSegment]:
         """Return the segments that follow a zxid, or none if it is not in the chain."""
-        for count, each in enumerate(self._segments, 1):
+        for count, each in enumerate(self.segments, 1):
             if each.first - 1 <= start <= each.last or start == self._find_previous(each.first):
-                return self._segments[:count]
+                return self.segments[:count]
         return []
 
     def build_disk(self, reader: DiskReader, snapshot: Source) -> Disk | None:

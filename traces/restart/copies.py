@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.disk.epoch_files import EPOCH_FILES
+from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH, EPOCH_FILES
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unlinked import list_missed_writes
@@ -73,6 +73,12 @@ class Copies:
         self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
         for copy in folders:
             self._classify(copy, disks, epochs)
+
+    def find_joined_epoch(self, disk: Disk) -> int:
+        """Return the ``currentEpoch`` of a disk, also if a repair has moved that file into a folder without data."""
+        has_file = disk in self.folders or any(file.basename == CURRENT_EPOCH for file in disk.files)
+        moved = (copy for copy in self.folders if copy.server == disk.server and not copy.last_zxid)
+        return max(each.current_epoch for each in (disk, *(() if has_file else moved)))
 
     def list_loggers(self, zxid: int) -> set[int]:
         """Return the servers that have logged a transaction, according to their copies."""

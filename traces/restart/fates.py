@@ -46,7 +46,7 @@ def _decide(
 ) -> Fate:
     members, epochs, span = ensemble.recording.members, ensemble.epochs, problem.ranges[txn]
     holders = [disk for disk in ensemble.at_stake if txn in problem.histories[disk]]
-    epoch = max((disk.current_epoch for disk in holders), default=0)
+    epoch = max(map(ensemble.copies.find_joined_epoch, holders), default=0)
     witnesses = [
         disk
         for disk in ensemble.at_stake

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import DeleteTxn, decode_txn
+from zabcheck.formats.transactions import CreateTxn, DeleteTxn, decode_txn
 from zabcheck.traces.disks.replay_plan import list_confirmed_ends
-from zabcheck.traces.disks.wrong_replicas import has_reached
+from zabcheck.traces.disks.wrong_replicas import has_reached, has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.restart.combined import LogChain
 
@@ -47,6 +47,35 @@ def _list_older_disks(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) 
             yield older
             if not start:
                 return  # no snapshot is better than that of the empty tree
+
+
+def list_lost_creates(disk: Disk, supplied: Sequence[Disk]) -> list[str]:
+    """Return the znodes that a disk lacks, which the logs create before its oldest snapshot and never delete."""
+    chain = LogChain(disk, disk, supplied, guess_from=disk)
+    start = min(chain.snapshots.values(), default=0)
+    if not start:
+        return []
+    tree, lost, previous = disk.build_tree(), dict[str, int](), 0
+    known = cache(lambda: sorted([*list_written_zxids(tree), *(r.last for d in supplied for r in d.runs)]))
+    for zxid, payload in read_segments(reversed(chain.segments)):
+        if lost and zxid != previous + 1 and has_zxid_between(known(), previous, zxid):
+            lost.clear()  # the transactions that the chain skips may have deleted them
+        if zxid > start and not lost:
+            break
+        for part in decode_txn(payload, "a transaction").effective_operations:
+            if isinstance(part, DeleteTxn):
+                lost.pop(part.path, None)
+            elif isinstance(part, CreateTxn) and zxid <= start and not (part.ephemeral or part.path in tree):
+                lost[part.path] = zxid
+        previous = zxid
+    # One server's log keeps the proposals that a SNAP has superseded.
+    ends = {start, disk.covered_zxid, disk.covered_or_logged_zxid}
+    return sorted(
+        path
+        for path, zxid in lost.items()
+        if len({each.server for each in supplied if clip_runs(each.runs, zxid, zxid)}) > 1
+        or has_reached(tree, [zxid], ends)
+    )
 
 
 def list_lacking(disk: Disk, other: Disk) -> list[str]:

@@ -44,6 +44,7 @@ DISK_DOUBTS = (
     DoubtKind.CANNOT_START,
     DoubtKind.FAULTY_START,
     DoubtKind.DAMAGED_TREE,
+    DoubtKind.LOST_CREATE,
     DoubtKind.GAP,
     DoubtKind.NO_QUORUM,
     DoubtKind.UNMODELED_SETTING,

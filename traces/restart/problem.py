@@ -20,7 +20,7 @@ from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking
+from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.results.recovery import LoadFaults
@@ -38,6 +38,7 @@ from zabcheck.traces.rules.server_histories import read_histories
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
+    from zabcheck.formats.streams.source import Source
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.transaction import Txn
     from zabcheck.traces.disks.account import Disk
@@ -114,6 +115,7 @@ class StoppedEnsemble:
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
+        self._lost_creates: dict[tuple[Source | None, int], list[str]] = {}
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
         require_members({"first": first}, self.disks)
@@ -292,6 +294,15 @@ class StoppedEnsemble:
                 place = self.copies.folders.get(disk, f"server {disk.server}")
                 yield Doubt(DoubtKind.LATER_FILE, detail=f"{place} has transaction {zxid:#x}")
 
+    def _list_lost_creates(self, starting: Sequence[Disk]) -> Iterator[Doubt]:
+        """Yield a doubt if the logs show that trees which agree lack a znode. The newest stands for all."""
+        newest = max(starting, key=lambda disk: (disk.is_sound, disk.current_epoch, disk.last_zxid))
+        if (key := (newest.snapshot, newest.last_zxid)) not in self._lost_creates:
+            related = [disk for disk in self.at_stake if not self.are_rivals(newest, disk)]
+            self._lost_creates[key] = list_lost_creates(newest, related)
+        for path in self._lost_creates[key][:1]:
+            yield Doubt(DoubtKind.LOST_CREATE, detail=self.recording.redact_znode_path(path))
+
     def _list_limitations(
         self, disks: Mapping[int, Disk], abstraction: Abstraction, *, has_copies: bool
     ) -> Iterator[Doubt]:
@@ -314,6 +325,7 @@ class StoppedEnsemble:
                     DoubtKind.LOST_ZNODES, tuple(lacking), older.snapshot.name if older.snapshot else ""
                 )
                 break
+        yield from self._list_lost_creates(self.list_starting(disks))
         if (probed := max(self.epochs.probed_commits, default=0)) > self.last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)

@@ -124,6 +124,7 @@ class DoubtKind(StrEnum):
     UNKNOWN_OPERATION = "unknown operation"
     DAMAGED_TREE = "damaged tree"
     LOST_ZNODES = "lost znodes"
+    LOST_CREATE = "lost create"
     GAP = "gap"
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"

@@ -67,6 +67,29 @@ def test_a_znode_that_all_trees_have_lost_returns_from_an_older_snapshot(
 
 
 @both
+@pytest.mark.parametrize("fate", ["lost", "deleted", "superseded"])
+def test_a_create_before_the_oldest_snapshot_must_be_in_the_tree(fate, has_digests, tmp_path):
+    create_nodes(leader := Leader(has_digests=has_digests), "/purged")
+    first = create_nodes(leader, "/a", "/lost")
+    leader.start_epoch(first[0 if fate == "superseded" else 1])
+    second = [leader.commit(leader.delete("/lost"))] if fate == "deleted" else []
+    if fate == "lost":
+        second = [leader.commit(leader.set_data("/a", b"new"))]
+        leader.tree = without(leader.tree, "/lost")
+    second += create_nodes(leader, "/b", "/c")
+    others = first[:1] if fate == "superseded" else first
+    write_parts(tmp_path, leader, *[(second[-2], each, second) for each in (first, others, others)])
+    if fate == "lost":
+        assert check(tmp_path).verdict == "incomplete"
+        assert [(each.kind, each.detail) for each in check(tmp_path).plan.doubts] == [
+            ("lost create", "/lost")
+        ]
+        for log in tmp_path.glob(f"*/version-2/log.{first[0]:x}"):
+            log.unlink()
+    assert check(tmp_path).verdict == "holds"
+
+
+@both
 def test_a_gap_that_all_disks_share_is_no_pass(has_digests, tmp_path):
     first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c")
     leader.start_epoch(first[-1])
