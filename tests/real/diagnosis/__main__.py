@@ -9,7 +9,7 @@ As root, `record` gives each server its own network namespace, which needs unsha
 the servers run on loopback, and it lists the faults that it leaves out. TLS needs openssl.
 
 FOLDER/SEED is the recording during the fault, and FOLDER/SEED-after the one after recovery. `operate` writes
-FOLDER/SEED/evidence and FOLDER/SEED/rotated, and `busy` one directory per copy in FOLDER/SEED.
+one directory per view and per archive in FOLDER/SEED, and `busy` one per copy.
 The file injected.txt says what was done and when.
 
 The campaign is an oracle, so its truth and visibility rules must not depend on the validator's answers.
@@ -27,7 +27,7 @@ from tests.real.diagnosis.busy.plan import BusyPlan
 from tests.real.diagnosis.busy.score import score_busy
 from tests.real.diagnosis.plan import FAULTS, NO_FAULT, Plan, choose_fault
 from tests.real.diagnosis.random_operator import run
-from tests.real.diagnosis.random_operator.plan import draw_plan
+from tests.real.diagnosis.random_operator.plan import draw_plan, draw_restart
 from tests.real.diagnosis.random_operator.score import score_operator
 from tests.real.diagnosis.record import record, run_plans
 from tests.real.diagnosis.score import score
@@ -42,6 +42,9 @@ def build_parser() -> argparse.ArgumentParser:
         "record", help="record ensembles; seeds already recorded in FOLDER are skipped"
     )
     operator = commands.add_parser("operate", help="record ensembles under a random operator, like `record`")
+    operator.add_argument(
+        "--restarts", action="store_true", help="only restart the servers, in turn or all at once"
+    )
     busy = commands.add_parser("busy", help="record copies of busy ensembles, like `record`")
     busy.add_argument("--copies", type=int, default=4, help="of each ensemble, before its loss")
     for command in (recorder, operator, busy):
@@ -78,9 +81,8 @@ def main(arguments: list[str] | None = None) -> int:
             parser.error("ZooKeeper is not installed: apt-get install --no-install-recommends zookeeper")
         seeds = range(options.first_seed, options.first_seed + options.ensembles)
         if options.command == "operate":
-            lines = run_plans(
-                options.folder, list(map(draw_plan, seeds)), jar_dirs, options.jobs, run.__name__
-            )
+            plans = list(map(draw_restart if options.restarts else draw_plan, seeds))
+            lines = run_plans(options.folder, plans, jar_dirs, options.jobs, run.__name__)
         elif options.command == "busy":
             plans = [BusyPlan(seed, options.copies) for seed in seeds]
             lines = run_plans(options.folder, plans, jar_dirs, options.jobs, busy_run.__name__)

@@ -24,6 +24,7 @@ class Logs(StrEnum):
     COMPLETE = "complete"
     SHORTENED = "shortened"  # each server has lost a random share of its oldest lines
     ROTATED = "rotated"  # each log begins after the server's last election and synchronization
+    LAST_START = "last-start"  # as ``zkServer.sh`` leaves each log
 
 
 @dataclass(frozen=True)

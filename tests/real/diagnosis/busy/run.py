@@ -52,12 +52,13 @@ class Runner:
 
     def rotate_logs(self, name: str, logs: Logs) -> None:
         offsets = {server.home.name: server.settled_offset for server in self.cluster.servers}
-        if logs is not Logs.ROTATED:
+        is_whole = logs in (Logs.COMPLETE, Logs.SHORTENED)
+        if logs is Logs.LAST_START:
+            offsets = {server.home.name: server.start_offsets[-1] for server in self.cluster.servers}
+        elif is_whole:
             limit = 1 if logs is Logs.SHORTENED else 0
             offsets = {home: int(offset * self.rng.uniform(0, limit)) for home, offset in offsets.items()}
-        cut_logs(
-            self.job.target / name, offsets, is_split=logs is not Logs.ROTATED and self.rng.random() < 0.5
-        )
+        cut_logs(self.job.target / name, offsets, is_split=is_whole and self.rng.random() < 0.5)
 
     def observe(self) -> tuple[str, list[str]]:
         """Return the true status, and the acknowledged markers that some serving server lacks."""
@@ -98,7 +99,7 @@ class Runner:
     def copy_after_step(self, step: Callable[[Scenario], None]) -> None:
         scenario, cluster = self.scenario, self.cluster
         name = str(len(self.copies) + 1)
-        [logs] = self.rng.choices((Logs.COMPLETE, Logs.SHORTENED, Logs.ROTATED), (5, 1, 4))
+        [logs] = self.rng.choices(list(Logs), (3, 1, 3, 3))
         with scenario.workload.keep_busy(cluster, WRITES_PER_SECOND):
             scenario.begin(step.__name__)
             step(scenario)
@@ -120,7 +121,7 @@ class Runner:
 
     def copy_after_loss(self) -> None:
         scenario, target = self.scenario, self.job.target
-        names = {logs: f"loss-{logs}" for logs in (Logs.COMPLETE, Logs.ROTATED)}
+        names = {logs: f"loss-{logs}" for logs in (Logs.COMPLETE, Logs.ROTATED, Logs.LAST_START)}
         self.cluster.mark_logs()
         with scenario.workload.keep_busy(self.cluster, WRITES_PER_SECOND):
             scenario.begin(self.job.plan.loss)
@@ -132,8 +133,9 @@ class Runner:
                     server.purge()
             scenario.begin("copy the loss")
             copy_servers(self.cluster.servers, target / names[Logs.COMPLETE], self.rng, has_probes=True)
-        link_copy(target / names[Logs.COMPLETE], target / names[Logs.ROTATED])
-        self.rotate_logs(names[Logs.ROTATED], Logs.ROTATED)
+        for logs in (Logs.ROTATED, Logs.LAST_START):
+            link_copy(target / names[Logs.COMPLETE], target / names[logs])
+            self.rotate_logs(names[logs], logs)
         truth = self.observe()
         self.copies += [Copy(name, logs, True, *truth) for logs, name in names.items()]
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
@@ -209,3 +209,13 @@ def draw_plan(seed: int) -> OperatorPlan:
         observer=observer,
         is_dynamic=operator.is_dynamic,
     )
+
+
+def draw_restart(seed: int) -> OperatorPlan:
+    """Return a plan whose only maintenance is a restart: a rolling one for an even seed, and else a full one."""
+    plan, rng = draw_plan(seed), random.Random(f"restart {seed}")
+    operator, members = Operator(rng, plan.size), ALL_IDS[: plan.size]
+    for servers in [set(members)] if seed % 2 else [{sid} for sid in rng.sample(members, plan.size)]:
+        operator.halt(servers)
+        operator.add(Kind.START, servers)
+    return replace(plan, actions=tuple(operator.actions), final_members=tuple(members))

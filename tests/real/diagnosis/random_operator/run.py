@@ -20,10 +20,12 @@ from tests.real.diagnosis.cluster import Cluster, HarnessError, poll, require
 from tests.real.diagnosis.disk import contains, read_content, read_log
 from tests.real.diagnosis.observe import SUMMARY_NAME, save_observation
 from tests.real.diagnosis.random_operator.client import SESSION_MILLIS, Client
-from tests.real.diagnosis.random_operator.plan import ALL_IDS, Kind
+from tests.real.diagnosis.random_operator.plan import ALL_IDS, Action, Kind
 from tests.real.diagnosis.random_operator.summary import format_run
 from tests.real.diagnosis.random_operator.truth import (
+    ARCHIVE_NAME,
     EVIDENCE_NAME,
+    LAST_START_NAME,
     ROTATED_NAME,
     Run,
     Transaction,
@@ -41,7 +43,6 @@ if TYPE_CHECKING:
     from tests.real.diagnosis.cluster import Server
     from tests.real.diagnosis.disk import Record
     from tests.real.diagnosis.observe import Job
-    from tests.real.diagnosis.random_operator.plan import Action
     from tests.real.diagnosis.random_operator.truth import Epoch
 
 # Seconds to wait for servers that may never serve. The truth does not depend on them.
@@ -58,9 +59,23 @@ def name_transaction(record: Record) -> str:
     return f"type {record.kind} at {record.zxid:#x}, {record.millis}"
 
 
+def copy_files(server: Server, target: Path) -> None:
+    """Copy a server's files in the layout of `zabcheck collect`."""
+    target.mkdir(parents=True)
+    for path in (server.log, *server.home.glob("zoo.cfg*"), server.home / "data" / "myid"):
+        shutil.copy2(path, target)
+    for path in sorted(
+        {*server.data_dir.glob("*"), *server.list_logs()}, reverse=True
+    ):  # snapshots before logs
+        (target / "version-2").mkdir(exist_ok=True)
+        with suppress(FileNotFoundError):  # a running server renames files
+            shutil.copy2(path, target / "version-2")
+
+
 class Runner:
     def __init__(self, job: Job) -> None:
         self.plan = plan = job.plan
+        self.target = job.target
         self.release = draw_release(job.releases, plan.seed)
         self.rng = random.Random(plan.seed)
         settings = [f"maxSessionTimeout={SESSION_MILLIS}", f"snapCount={plan.snap_count}"]
@@ -172,6 +187,7 @@ class Runner:
         servers = [self.servers[sid] for sid in action.servers]
         self.read_logs()
         self.wait_for_readings()
+        self.collect(self.target / ARCHIVE_NAME.format(index))
         self.actions.append((time.time(), str(action)))
         if action.kind is Kind.START:
             self.start(servers)
@@ -188,6 +204,20 @@ class Runner:
             self.cluster.mark_logs()
         if self.running:
             time.sleep(action.pause)
+
+    def collect(self, archive: Path) -> None:
+        """Copy the servers while their clients write."""
+        for server in (each for each in self.servers.values() if each.start_offsets):
+            copy_files(server, home := archive / f"s{server.sid}")
+            (home / "srvr.txt").write_text(server.probe().format())
+
+    def fail_over(self) -> None:
+        """Go on as an operator who has noticed nothing: let the clients write, and replace the leader once."""
+        self.settle(FINAL_PATIENCE)
+        time.sleep(1)
+        if leaders := tuple(client.server.sid for client in self.running if client.mode == "leader")[:1]:
+            for kind in (self.rng.choice((Kind.STOP, Kind.KILL)), Kind.START):
+                self.perform(len(self.actions), Action(kind, leaders, pause=1))
 
     def has_equal_trees(self) -> bool:
         running = self.running
@@ -219,10 +249,15 @@ class Runner:
         self.read_logs()
         for sid in modes:
             self.copy_evidence(self.servers[int(sid)], evidence / f"s{sid}")
-        link_copy(evidence, rotated := evidence.with_name(ROTATED_NAME))
-        cut_logs(rotated, {f"s{sid}": self.servers[int(sid)].settled_offset for sid in modes}, is_split=False)
-        for name, probe in probes.items():
-            (rotated / name / "srvr.txt").write_text(probe.format())
+        servers = {f"s{sid}": self.servers[int(sid)] for sid in modes}
+        for view, offsets in {
+            ROTATED_NAME: {name: server.settled_offset for name, server in servers.items()},
+            LAST_START_NAME: {name: server.start_offsets[-1] for name, server in servers.items()},
+        }.items():
+            link_copy(evidence, folder := evidence.with_name(view))
+            cut_logs(folder, offsets, is_split=False)
+            for name, probe in probes.items():
+                (folder / name / "srvr.txt").write_text(probe.format())
         applied: dict[str, float] = {}
         for client in self.clients.values():
             if client.error:
@@ -242,13 +277,9 @@ class Runner:
         )
 
     def copy_evidence(self, server: Server, target: Path) -> None:
-        """Copy a server's files in the layout of `zabcheck collect`, and note the transactions that they contain."""
-        target.mkdir(parents=True)
-        for path in (server.log, *server.home.glob("zoo.cfg*"), server.home / "data" / "myid"):
-            shutil.copy2(path, target)
-        for path in sorted({*server.data_dir.glob("*"), *server.list_logs()}):
-            (target / "version-2").mkdir(exist_ok=True)
-            shutil.copy2(path, target / "version-2")
+        """Copy a server's files, and note the transactions that they contain."""
+        copy_files(server, target)
+        for path in sorted(target.glob("version-2/*")):
             content = read_content(path)
             if path.name.startswith("log."):
                 names = set(map(name_transaction, read_log(content)))
@@ -265,6 +296,7 @@ class Runner:
                 client.start()
             for index, action in enumerate(self.plan.actions):
                 self.perform(index, action)
+            self.fail_over()
             return self.finish(evidence)
         finally:
             self.cluster.kill_all()

@@ -24,6 +24,11 @@ if TYPE_CHECKING:
 EVIDENCE_NAME = "evidence"
 # The same files, but with probes in place of the logs up to each server's last election.
 ROTATED_NAME = "rotated"
+# The same files with probes, and with the logs since each server's last start, as ``zkServer.sh`` leaves them.
+LAST_START_NAME = "last-start"
+# What ``zabcheck collect`` would have copied before the action with this index.
+ARCHIVE_NAME = "before-{}"
+DISK_ACTIONS = ("wipe", "restore", "delete logs")
 
 
 class Truth(StrEnum):
@@ -131,6 +136,17 @@ def find_losses(run: Run) -> list[Loss]:
         run.transactions, key=lambda name: (run.transactions[name].proposed, run.transactions[name].zxid)
     )
     return [loss for name in names if (loss := find_loss(run, name))]
+
+
+def find_archive_before(run: Run, loss: Loss) -> str:
+    """Return the last archive before a disk was changed after the commit, or else before the epoch that omits it."""
+    since, until = (
+        run.applied.get(loss.name, run.transactions[loss.name].proposed),
+        loss.omitted_by.established,
+    )
+    earlier = [(index, began, text) for index, (began, text) in enumerate(run.actions) if began < until]
+    changes = (index for index, began, text in earlier if began > since and text.startswith(DISK_ACTIONS))
+    return ARCHIVE_NAME.format(next(changes, earlier[-1][0]))
 
 
 def list_blind_spots(run: Run) -> Iterator[str]:
