@@ -16,7 +16,7 @@ from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.restart.combined import LogChain
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.disks.replay_plan import Link
@@ -68,14 +68,21 @@ def list_lost_creates(disk: Disk, supplied: Sequence[Disk]) -> list[str]:
             elif isinstance(part, CreateTxn) and zxid <= start and not (part.ephemeral or part.path in tree):
                 lost[part.path] = zxid
         previous = zxid
-    # One server's log keeps the proposals that a SNAP has superseded.
     ends = {start, disk.covered_zxid, disk.covered_or_logged_zxid}
-    return sorted(
-        path
-        for path, zxid in lost.items()
-        if len({each.server for each in supplied if clip_runs(each.runs, zxid, zxid)}) > 1
-        or has_reached(tree, [zxid], ends)
-    )
+    return sorted(path for path, zxid in lost.items() if _has_applied(tree, [zxid], ends, supplied))
+
+
+def _has_applied(
+    tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collection[int], supplied: Sequence[Disk]
+) -> bool:
+    """Return whether a tree must have applied the transactions. A SNAP may supersede a minority's records."""
+    servers = {each.server for each in supplied}
+
+    def is_on_majority(zxid: int) -> bool:
+        loggers = {each.server for each in supplied if clip_runs(each.runs, zxid, zxid)}
+        return len(loggers) > max(len(servers) // 2, 1)
+
+    return has_reached(tree, (zxid for zxid in zxids if not is_on_majority(zxid)), ends)
 
 
 def list_lacking(disk: Disk, other: Disk) -> list[str]:
@@ -112,7 +119,7 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
         for each in supplied
         if each.covered_zxid >= max(creates) and count_kept(each) == len(lost)
     }
-    if len(holders) < 2 and not has_reached(disk.build_tree(), creates, ends):
+    if len(holders) < 2 and not _has_applied(disk.build_tree(), creates, ends, supplied):
         return False
     segments = (part for each in supplied for part in clip_runs(each.runs, min(creates), last))
     return not any(
