@@ -77,6 +77,9 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
         for link in other.links
         if link.after == after
     }
+    # The disk's own fuzzy snapshot has a write that its log skips, and that the epoch began with.
+    if has_more and before < disk.snapshot_end < after:
+        return True
     if invalid and any(map(get_counter, ends - {before})):
         return True
     # Releases before 3.5.3 replay any log on an empty tree.

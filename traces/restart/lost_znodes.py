@@ -38,7 +38,7 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
 def _list_older_disks(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Iterator[Disk]:
     """Yield the disk with the oldest snapshot of each supplied one from which the logs lead to its end."""
     bases = dict.fromkeys((*supplied, disk))
-    guesses = (*((base, base) for base in bases), *((base, None) for base in bases))
+    guesses = dict.fromkeys((base, guide) for base in bases for guide in (disk, base, None))
     chains = (LogChain(disk, base, supplied, guess_from=guide) for base, guide in guesses)
     oldest = {file: (start, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]}
     for snapshot, (start, chain) in sorted(oldest.items(), key=lambda item: item[1][0]):

@@ -49,6 +49,7 @@ class Ensemble:
         self.random, self.second, self.quorum = random, second, size // 2 + 1
         self.writer = Leader(has_digests="no digests" not in self.features)
         self.committed, self.lags = set(), {}  # by snapshot: the transactions that enter it
+        self.ends = {}  # by snapshot: the last of those on any disk
         self.disks = {sid: Disk() for sid in range(1, size + 1)}
         self.histories = {0: frozenset()}  # by zxid: the transactions up to it
         self.trees = dict(self.writer.trees)  # by zxid: the right tree
@@ -151,6 +152,7 @@ class Ensemble:
         for zxid, is_wrong in disk.snapshots.items():
             tree = last = self.build_tree(zxid, is_wrong)
             if (end := self.find_end(disk, zxid)) > zxid:
+                self.ends[zxid] = max(end, self.ends.get(zxid, 0))
                 # The traversal passes the root and some znodes before the writes, and the others after them.
                 last, passed = self.build_tree(end, is_wrong), sorted(tree)[: zxid % 3 * len(tree) // 2]
                 tree = {path: node for path, node in last.items() if path in tree or not passed} | {

@@ -68,7 +68,8 @@ class Oracle:
         if set(self.truth.trees[image.last]) ^ set(image.tree) != {VICTIM}:
             return True
         sound = {zxid for each in self.images for zxid, tree in each.snapshots.items() if VICTIM in tree}
-        return any(histories[image.base] ^ histories[zxid] <= self.logged for zxid in sound | {0})
+        end = self.truth.ends.get(image.base, image.base)  # a delete may have entered a fuzzy snapshot
+        return any(histories[end] ^ histories[zxid] <= self.logged for zxid in sound | {0})
 
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
