@@ -24,12 +24,14 @@ from zabcheck.reports.diagram.from_trace import build_scenario_diagram, build_tr
 from zabcheck.reports.diagram.history_svg import render_history_svg
 from zabcheck.reports.diagram.incident_timeline import render_timeline_svg
 from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
+from zabcheck.reports.text.guarantees import list_change_rows
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import describe_outcome, list_other_remarks
 from zabcheck.reports.timeline_tables import build_timeline_tables
 from zabcheck.reports.tty.summary import Field
 from zabcheck.traces.results.finding import merge_duplicate_findings
+from zabcheck.traces.results.guarantees import GUARANTEES
 from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
 
@@ -190,6 +192,16 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
             if checked.verdict == key
         ),
     )
+    changes = ReportTable(
+        "Leader changes",
+        (
+            "epoch",
+            "leader",
+            "time",
+            *(ReportColumn(outcome.labels[name], "prose titled") for name in GUARANTEES),
+        ),
+        tuple(list_change_rows(outcome)),
+    )
     notes = ReportTable(
         "Notes",
         (ReportColumn("unparsed or missing input", "prose"),),
@@ -211,7 +223,14 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         summary=(*incident[1:], *filter(None, [reason]), *list_other_remarks(outcome)),
         tables=tuple(
             table
-            for table in (findings, *build_timeline_tables(outcome.timeline), anomalies, properties, notes)
+            for table in (
+                findings,
+                changes,
+                *build_timeline_tables(outcome.timeline),
+                anomalies,
+                properties,
+                notes,
+            )
             if table.rows
         ),
         needs_attention=needs_attention(outcome),

@@ -182,6 +182,8 @@ LOSS: Keys = (
     *("when", "is_probable", "is_violation", "has_returned", "paths"),
 )
 MISSING_EVIDENCE: Keys = ("server_logs", "transaction_logs", "epochs")
+LEADER_CHANGE: Keys = ("epoch", "leader", "time", "is_full_restart", "omits_proposal")
+EARLIER_ARCHIVE: Keys = ("name", "verdict", JsonKey("zxid", is_text=True), "unlinked_epoch")
 LOST_TRANSACTIONS: Keys = (
     JsonKey("ranges", is_text=True),
     JsonKey("copies", ("server", "file", _FIRST, _LAST, "offsets", "is_snapshot")),

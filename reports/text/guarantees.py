@@ -6,16 +6,14 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.traces.results.outcome import (
-    SECOND_GUARANTEE,
-    STATEMENT_BY_GUARANTEE,
-    UncheckedReason,
-)
+from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, GUARANTEES, SECOND_GUARANTEE, UncheckedReason
+from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.traces.results.outcome import MissingEvidence, Outcome, PropertyOutcome
+    from zabcheck.traces.results.guarantees import ArchiveComparison, LeaderChange, MissingEvidence
+    from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
 TEXT_BY_REASON = {
     UncheckedReason.NO_LEADER_CHANGE: "no leader change",
@@ -29,16 +27,12 @@ TEXT_BY_REASON = {
 def list_guarantee_fields(
     outcome: Outcome, *, verbose: bool = False, is_brief: bool = False
 ) -> Iterator[tuple[str, str]]:
-    """Yield a line on each guarantee of a recording without violations. A brief one counts no comparisons."""
+    """Yield a line on each guarantee of a recording without violations. A brief one has only the necessary reasons."""
     results = {result.property.name: result for result in outcome.properties}
     for name, statement in STATEMENT_BY_GUARANTEE.items():
         if result := results.get(name):
-            is_named = result.verdict == "holds" or (result.comparisons and not is_brief)
-            label = f" ({outcome.labels[name]})" if is_named else ""
-            yield (
-                "Guarantee",
-                f"{statement}{label}: {_describe_guarantee(outcome, result, is_brief=is_brief)}",
-            )
+            label = f" ({outcome.labels[name]})" * (result.verdict == "holds")
+            yield "Guarantee", f"{statement}{label}: {describe_guarantee(outcome, result, is_brief=is_brief)}"
     if discarded := outcome.discarded:
         zxid, epoch, sync = discarded
         removal = f"{sync.mode.upper()} removed it from server {sync.server}{f' ({sync.at})' * bool(sync.at)}"
@@ -47,38 +41,76 @@ def list_guarantee_fields(
         yield "Discarded", "the logs show no TRUNC or SNAP of such a proposal"
 
 
-def _describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: bool = False) -> str:
-    count, reason = format_count(result.comparisons, "comparison"), _describe_reason(outcome, result)
+def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: bool = False) -> str:
+    """Say at how many leader changes a guarantee without a finding holds, and why it is undecided at the others."""
+    name, changes = result.property.name, outcome.leader_changes or ()
+    held = [each for each in changes if each.verdicts[name].verdict == "holds"]
+    others = [each for each in changes if each.verdicts[name].verdict != "holds"]
+    total = format_count(len(changes), "leader change")
     if result.verdict == "holds":
-        return "holds" if is_brief else f"holds in {count}"
-    if result.comparisons and not is_brief:
-        if missing := join_with_and(_list_missing(result.missing)):
-            return f"passed {count}, but the recording lacks {missing}"
-        return f"passed {count}, but {TEXT_BY_REASON[UncheckedReason.OTHER_PROBLEM]}"
-    return f"{'undecided' if result.comparisons else 'not checked'}{f' ({reason})' * bool(reason)}"
+        since = held[0].time or f"epoch {held[0].epoch}"
+        text = f"holds at {f'{len(held)} of ' * bool(others)}{total}, since {since}"
+        return text if is_brief or not others else f"{text}; {_describe_obstacle(others[-1], name)}"
+    unchecked = next((each for each in outcome.unchecked_guarantees if each.property == name), None)
+    if not changes or unchecked is None:
+        return "not checked" + " (no leader change)" * (unchecked is not None)
+    same = [each for each in others if each.verdicts[name].reason is unchecked.reason]
+    last = max(reversed(same), key=lambda each: each.is_full_restart, default=None)
+    reason = describe_change(last, name) if last else TEXT_BY_REASON[unchecked.reason]
+    return f"undecided{f' at {len(others)} of {total}' * bool(held and others)} ({reason})"
 
 
-def _describe_reason(outcome: Outcome, result: PropertyOutcome) -> str:
-    for each in outcome.unchecked_guarantees:
-        if each.property == result.property.name:
-            return TEXT_BY_REASON[each.reason].format(
-                missing=join_with_and(_list_missing(each.missing)),
-                subject="transaction" if each.property == SECOND_GUARANTEE else "commit",
-            )
-    return ""
+def _describe_obstacle(change: LeaderChange, name: str) -> str:
+    return f"undecided at epoch {change.epoch} ({describe_change(change, name)})"
 
 
-def _list_missing(missing: MissingEvidence) -> Iterator[str]:
+def describe_change(change: LeaderChange, name: str) -> str:
+    """Return the reason why a guarantee is undecided at a leader change, or else the verdict."""
+    verdict = change.verdicts[name]
+    if verdict.reason is None:
+        return verdict.verdict
+    if verdict.missing.epochs and not any(verdict.missing._replace(epochs=())):
+        if change.is_full_restart:
+            return f"all servers restarted before epoch {change.epoch}; collect before a restart too"
+        return f"no log shows whether a proposal that epoch {change.epoch} omits was committed"
+    return TEXT_BY_REASON[verdict.reason].format(
+        missing=join_with_and(_list_missing_files(verdict.missing)),
+        subject="commit" if name == FIRST_GUARANTEE else "transaction",
+    )
+
+
+def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
+    """Yield the epoch, leader and time of each leader change, and the verdict on each guarantee."""
+    for change in outcome.leader_changes or ():
+        verdicts = (
+            "undecided: " * bool(change.verdicts[name].reason) + describe_change(change, name)
+            for name in GUARANTEES
+        )
+        yield str(change.epoch), "" if change.leader is None else str(change.leader), change.time, *verdicts
+
+
+def describe_archive(archive: ArchiveComparison) -> str:
+    """Say whether the commits in an earlier archive have survived."""
+    if archive.zxid is None:
+        return f"undecided: {archive.name} has too few complete disks to show what was committed"
+    subject = f"committed in {archive.name} (up to zxid {archive.zxid})"
+    if archive.verdict == "survived":
+        return f"everything that was {subject} has survived"
+    if archive.verdict == "lost":
+        return f"not everything that was {subject} has survived"
+    reason = f"no file shows how epoch {archive.unlinked_epoch} began" if archive.unlinked_epoch else ""
+    return f"undecided whether everything that was {subject} has survived{f': {reason}' * bool(reason)}"
+
+
+def _list_missing_files(missing: MissingEvidence) -> Iterator[str]:
     if sids := missing.server_logs:
         yield f"the log{'s' * (len(sids) > 1)} of {format_servers(sids)}"
     if sids := missing.transaction_logs:
         yield f"the transaction logs of {format_servers(sids)}"
-    if epochs := missing.epochs:
-        yield f"the leader's DEBUG log of epoch{'s' * (len(epochs) > 1)} {join_with_and(epochs)}"
 
 
 def describe_unchecked(outcome: Outcome, result: PropertyOutcome) -> str:
     """Explain why a property is undecided. The input may have the right kind of evidence, but no case to check."""
-    if result.comparisons:
-        return _describe_guarantee(outcome, result)
-    return _describe_reason(outcome, result) or f"no case to check (uses {result.property.needs})"
+    if any(each.property == result.property.name for each in outcome.unchecked_guarantees):
+        return describe_guarantee(outcome, result).removeprefix("not checked ").removeprefix("undecided ")
+    return f"no case to check (uses {result.property.needs})"

@@ -90,7 +90,6 @@ def test_order_of_rules_changes_no_decision_on_a_recording(name, random):
     "step",
     [
         *(
-            "add_unchecked_guarantees",
             "add_finding_events",
             "add_disruptions",
             "shrink_findings",

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_planned_repairs
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
+from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.replicas import SkipReason
@@ -34,6 +35,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.plan import RecoveryPlan
 
+_DISK_PROBLEMS = (*RECOVERY_PROBLEM_KINDS, ProblemKind.UNSAVED_DATA)
 # The steps that start a server on its existing configuration.
 STARTS = (
     AdviceKind.START_PEER,
@@ -158,6 +160,7 @@ def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) 
     is_diverged = outcome.status is Status.DIVERGED
     incomplete = outcome.replicas.incomplete_servers if outcome.replicas else ()
     steps = (
+        _preserve_memory(outcome) if facts.is_serving else None,
         _preserve_data(outcome),
         facts.repair if is_damage or needs_repair else None,
         _reset_server(facts) if is_damage or is_diverged else None,
@@ -256,6 +259,16 @@ def recommend_next_step(incident: Incident) -> Advice | None:
     return None
 
 
+def _preserve_memory(outcome: Outcome) -> Advice | None:
+    """Return the advice to stop nothing, if each server that serves would restart without some of its data."""
+    unfit = {sid for each in outcome.problems if each.kind in _DISK_PROBLEMS for sid in each.servers}
+    incident, reports = outcome.incident, outcome.server_reports
+    probed = reports.list_servers(*ROLE_BY_MODE) if reports else ()
+    logged = (incident.leader, *incident.followers) if incident and incident.leader is not None else ()
+    serving = tuple(sorted({*probed} or {*logged}))
+    return Advice(AdviceKind.KEEP_RUNNING, peers=serving) if serving and unfit.issuperset(serving) else None
+
+
 def _preserve_data(outcome: Outcome) -> Advice | None:
     return _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
 
@@ -285,7 +298,7 @@ def _preserve_both_histories(outcome: Outcome) -> Advice | None:
         return Advice(AdviceKind.CHECK_STANDALONE_SERVER)
     if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
         return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
-    if not (outcome.has_lost or outcome.probably_lost):
+    if not (outcome.has_lost or outcome.probably_lost or ProblemKind.BEHIND_ARCHIVE in kinds):
         return None
     copies = lost.copies if lost and lost.ranges and not lost.uncopied else ()
     return Advice(AdviceKind.COPY_DATA_DIRECTORIES, files=tuple(dict.fromkeys(copy.file for copy in copies)))
@@ -299,7 +312,7 @@ def _reset_server(facts: RecoveryFacts) -> Advice | None:
 
 
 def _preserve_damaged_files(outcome: Outcome) -> Advice | None:
-    is_damaged = any(problem.kind in RECOVERY_PROBLEM_KINDS for problem in outcome.problems)
+    is_damaged = any(problem.kind in _DISK_PROBLEMS for problem in outcome.problems)
     return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR) if is_damaged else None
 
 

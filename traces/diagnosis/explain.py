@@ -23,7 +23,6 @@ from zabcheck.traces.diagnosis.repair import find_safe_repair
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
-from zabcheck.traces.diagnosis.unchecked import add_unchecked_guarantees
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.results.incident import EvidenceSource
@@ -80,8 +79,6 @@ def explain(
 
     def add_explanations() -> Outcome:
         nonlocal outcome
-        if may_read or is_live:  # otherwise, the unread events may have the evidence
-            outcome = add_unchecked_guarantees(outcome, validator.final_histories, validator.final_disks)
         outcome = add_finding_events(outcome)
         outcome = add_disruptions(
             outcome,

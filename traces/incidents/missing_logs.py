@@ -1,13 +1,14 @@
-"""Finds an epoch that servers established after they had lost their transaction logs, as with an unmounted volume.
+"""Finds the sign that servers started without their transaction logs, as with an unmounted volume.
 
-They started from their snapshots, so the epoch may lack the later commits, and no file shows those. Each such server's
-first log then has the first record of the epoch, and its older snapshots have no log. A purge does not leave that
-pattern, because it keeps the log that precedes the oldest snapshot. A SNAP leaves one such snapshot, but not two, and
-the server that sent it has older logs.
+They started from their snapshots, so the next epoch may lack later commits, and no file shows those. A quorum has
+logged each commit, and a purge keeps all logs since the oldest snapshot. So logs are missing if a snapshot precedes
+every server's first log, although a quorum keeps an older one. Replacing each disk of an idle ensemble in turn looks
+the same, unless the text logs show the SNAPs.
 """
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter
@@ -23,28 +24,25 @@ if TYPE_CHECKING:
 def find_epoch_without_logs(
     disks: Mapping[int, DiskHistory], histories: Mapping[int, ServerHistory], members: RecordedEnsemble
 ) -> tuple[int, ...]:
-    """Return a quorum that has several snapshots before its first log, or all servers if each has one."""
-    first_logs = {sid: disk.directory.logs[0].runs for sid, disk in disks.items() if disk.directory.logs}
-    is_alone = not members.voters[1:]  # a standalone server continues its epoch
-    starts = {
-        sid: {first for first, _ in runs if is_alone or get_counter(first) == 1}
-        for sid, runs in first_logs.items()
+    """Return a quorum whose logs lack transactions that follow its snapshots."""
+    first = min((log.zxid for disk in disks.values() for log in disk.directory.logs), default=inf)
+    # A disk without logs may be an incomplete copy, unless its server serves and has created no log since its start.
+    oldest = {
+        sid: disk.snapshot_zxids[0]
+        for sid, disk in disks.items()
+        if disk.snapshot_zxids and (disk.directory.logs or _serves_without_log(histories.get(sid)))
     }
-    for start in sorted(set().union(*starts.values())):
-        unlogged = {
-            sid: {zxid: snapshot for zxid, snapshot in disks[sid].list_snapshots() if 0 < zxid < runs[0][0]}
-            for sid, runs in first_logs.items()
-            if start in starts[sid]
-        }
-        # Only a SNAP, or a release before 3.6, names a snapshot after the start of an epoch.
-        suspects = [
-            sid for sid, found in unlogged.items() if any(get_counter(each.zxid) for each in found.values())
-        ]
-        several = frozenset(sid for sid in suspects if len(unlogged[sid]) > 1)
-        single = frozenset(sid for sid in suspects if first_logs[sid][0][0] == start)
-        are_synchronized = all(sid in histories and histories[sid].disk.received_zxid for sid in single)
-        if members.is_quorum(several):
-            return tuple(sorted(several))
-        if single >= {*disks, *members.voters} and not is_alone and not are_synchronized:
-            return tuple(sorted(single))
+    if all(sid in histories and histories[sid].disk.received_zxid for sid in oldest):
+        return ()
+    for zxid in sorted({zxid for disk in disks.values() for zxid in disk.snapshot_zxids}):
+        # An empty server that gets a SNAP keeps its snapshot.0, and logs from the next zxid on.
+        older = frozenset(sid for sid, own in oldest.items() if own < zxid < first - (own == 0))
+        if get_counter(zxid) and members.is_quorum(older):
+            return tuple(sorted(older))
     return ()
+
+
+def _serves_without_log(history: ServerHistory | None) -> bool:
+    return bool(
+        history and history.is_serving and history.is_contiguous_since_start and not history.disk.file_count
+    )

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.event import Hex
+from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.results.incident import DamagedFile, EvidenceSource
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, ProblemKind
 
@@ -13,7 +15,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.inventory import ServerInventory
     from zabcheck.traces.results.recovery import Recovery
+    from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 
 def _list_serving(incident: Incident | None) -> set[int | None]:
@@ -56,6 +60,24 @@ def list_recovery_problems(recoveries: Sequence[Recovery], incident: Incident | 
         else:
             continue
         yield Problem(kind, (recovery.server,))
+
+
+def list_unsaved_servers(
+    incident: Incident | None, disks: Mapping[int, DiskHistory], inventory: ServerInventory
+) -> Iterator[Problem]:
+    """Yield the servers whose files lack the whole epoch in which they serve writes, as after a deletion.
+
+    A copy may precede the probe, so a disk that lacks only the last transactions shows nothing.
+    """
+    for sid in sorted(inventory.with_log_dir & inventory.reports.keys()):
+        report, disk = inventory.reports[sid], disks.get(sid)
+        is_current = report.mode in ROLE_BY_MODE and (incident is None or sid in incident.probed)
+        if not (is_current and report.zxid and get_counter(report.zxid)):
+            continue
+        epoch, files = get_epoch(report.zxid), disk.epoch_files if disk else None
+        has_joined = files is None or files.current in (None, epoch)
+        if has_joined and (disk is None or disk.last_zxid <= make_zxid(epoch)):
+            yield Problem(ProblemKind.UNSAVED_DATA, (sid,))
 
 
 def add_damages(

@@ -10,9 +10,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.zxids import get_counter
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
+from zabcheck.traces.ingest.owners import get_basename
+from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
-from zabcheck.traces.results.inventory import ServerInventory
+from zabcheck.traces.results.inventory import EarlierArchive, ServerInventory
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -46,7 +49,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
         reports={report.server: report for report in reports.reports} if reports else {},
         served_zxids=[
-            (recording.redact_file_path(name), each) for name, each in list_served_zxids(files.server_reports)
+            (recording.redact_file_path(name), each) for name, each in recording.list_served_zxids()
         ],
         duplicate_ids=frozenset(files.duplicate_ids),
         ports={sid: (address.election_port, address.quorum_port) for sid, address in endpoints.items()},
@@ -54,6 +57,32 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         may_lack_files=recording.may_lack_files,
         is_one_ensemble=recording.is_one_ensemble,
         removed=recording.removed_servers,
+        earlier_archive=_summarize_archive(recording),
+        with_log_dir=frozenset(sid for sid in recording.layouts if _has_log_dir(recording, sid)),
+    )
+
+
+def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
+    if (archive := recording.earlier_archive) is None:
+        return None
+    folders = (folder for own in archive.files.disks.values() for folder in own)
+    probed = (report.zxid or 0 for _, report in list_served_zxids(archive.files.server_reports))
+    return EarlierArchive(
+        recording.redact_file_path(archive.name),
+        archive.find_members(),
+        frozenset(map(recording.redact_file_path, folders)),
+        max(filter(get_counter, probed), default=0),
+    )
+
+
+def _has_log_dir(recording: OpenRecording, sid: int) -> bool:
+    layout, folders = recording.layouts[sid], recording.find_folders(sid)
+    empty = recording.files.empty_folders.get(sid, ())
+    return bool(
+        any(file.basename.startswith("log.") for file in layout.files)
+        or any(get_basename(folder) == DATA_FOLDER for folder in empty)
+        or (layout.files and folders and folders.logs == folders.data)
+        or (layout.set_aside and not layout.files)
     )
 
 

@@ -47,6 +47,7 @@ from zabcheck.traces.ingest.config_files import (
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
 from zabcheck.traces.ingest.disk_images import DiskLayout, find_layouts
+from zabcheck.traces.ingest.earlier_archives import Archive, add_copies, split_archives
 from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
@@ -61,7 +62,7 @@ from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, itf
 from zabcheck.traces.readers.disks import data_dir
 from zabcheck.traces.readers.disks.record_runs import merge_disks
-from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_before
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
@@ -78,6 +79,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import ConflictKind
+    from zabcheck.traces.results.server_reports import ServerReport
 
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
@@ -127,6 +129,7 @@ class OpenRecording:
     # From the headers of all event files.
     stored_tree_faults: frozenset[TreeFault] = frozenset()
     has_unfinished_copy: bool = False  # see `name_unfinished`
+    earlier_archive: Archive | None = None  # the last of them
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -266,6 +269,10 @@ class OpenRecording:
                 prefix = f"wire{number or ''}"
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
+    def list_served_zxids(self) -> list[tuple[str, ServerReport]]:
+        """Return `four_letter_words.list_served_zxids` for the probes of all archives."""
+        return [*list_served_zxids(self.files.earlier_reports), *list_served_zxids(self.files.server_reports)]
+
     def list_final_disks(self) -> dict[int, Sequence[Source]]:
         """Return the files of each server's disk, if it has any, without those of copies."""
         return {sid: layout.files for sid, layout in self.layouts.items() if layout.files}
@@ -343,6 +350,7 @@ def open_recording(
     if unfinished := {each for each in sources if UNFINISHED_PATTERN.search(each.name)}:
         sources = [each for each in sources if each not in unfinished]
         notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
+    sources, archives = split_archives(names, sources)
     read_disks: list[set[int]] = []
     files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors, folders)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
@@ -402,6 +410,9 @@ def open_recording(
     selection = select_sources(files)
     notes += selection.notes
     layouts = find_layouts(files, sorted({*files.disks, *only_myid}), read_errors)
+    for archive in archives:
+        layouts = add_copies(files, layouts, archive)
+        read_errors += archive.read_errors
     notes += (
         f"server {sid} {verb} read {folder.removeprefix(root)}"
         for sid, each in layouts.items()
@@ -425,6 +436,7 @@ def open_recording(
         may_lack_files=may_lack_files,
         layouts=layouts,
         has_unfinished_copy=bool(unfinished),
+        earlier_archive=archives[-1] if archives else None,
         is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.history.server import State
-from zabcheck.traces.readers.four_letter_words import list_served_zxids
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -24,7 +23,7 @@ class Epochs:
 
     def __init__(self, recording: OpenRecording, histories: Mapping[int, ServerHistory]) -> None:
         self._recording = recording
-        zxids = {report.zxid or 0 for _, report in list_served_zxids(recording.files.server_reports)}
+        zxids = {report.zxid or 0 for _, report in recording.list_served_zxids()}
         self.probed_commits = {*filter(get_counter, zxids)}
         self._served = {*map(get_epoch, zxids)} | {
             period.epoch or 0

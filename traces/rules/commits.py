@@ -11,7 +11,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.log_tails import find_used_session, suggests_commit
 from zabcheck.traces.event import (
     Committed,
@@ -283,17 +283,6 @@ class CommitTracker(Rule):
             and disk.epoch <= epoch.number
             and not self._order.is_followed(epoch, by=sid)
         )
-
-    def list_unwitnessed_epochs(self) -> Iterator[int]:
-        """Yield the logged epochs whose end only restarted servers show. A restore of them all would look the same."""
-        if self._replies:
-            return
-        for epoch, observations in self._observations.by_epoch.items():
-            has_witness = any(each.is_live and isinstance(each.event, ElectionBegan) for each in observations)
-            later = self._order.find_containing(make_zxid(epoch.number), epoch.numbering)
-            is_logged = epoch.members or any(each.is_live for each in observations)
-            if is_logged and (later or self._order.is_followed(epoch)) and not has_witness:
-                yield epoch.number
 
     def list_unverified(self) -> tuple[int, ...]:
         """Return the absent servers that may have commits which a later epoch omits.

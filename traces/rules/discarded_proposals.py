@@ -152,7 +152,7 @@ class DiscardedProposalRule(Rule):
         if self._order.has_reused_numbers:
             return
         histories = {history.epoch: history for _, history in self._order.list_initial_histories()}
-        count = 0
+        compared = []
         for disk in self._disk_rule.get_final_histories().values():
             for start in disk.epoch_starts:
                 before, history = start.link.before, histories.get(get_epoch(start.first.zxid))
@@ -161,11 +161,11 @@ class DiscardedProposalRule(Rule):
                 if not (get_counter(before) and get_counter(history.zxid)):
                     continue
                 if before == history.zxid:
-                    count += 1
+                    compared.append((get_epoch(before), history.epoch))
                 elif not (start.may_follow_purged_snap and before < history.zxid):
                     return
-        for _ in range(count):
-            self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
+        for epochs in compared:
+            self.context.record_comparison(DISCARDED_STAYS_DISCARDED, *epochs)
 
     def finish(self) -> None:
         self._compare_epoch_starts()
@@ -177,7 +177,7 @@ class DiscardedProposalRule(Rule):
             if omitting is None or omitting.epoch > epoch:
                 containing = self._order.find_histories(zxid, events[-1]).find_containing(zxid)
                 if containing and containing.epoch <= epoch and not containing.disks:
-                    self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
+                    self.context.record_comparison(DISCARDED_STAYS_DISCARDED, get_epoch(zxid), epoch)
             elif (server, zxid) not in reported:
                 reported.add((server, zxid))
                 violation = Violation(

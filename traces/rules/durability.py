@@ -9,8 +9,8 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.event import Hex, Operation, Proposed, Record
+from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.event import Hex, Operation, Record
 from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.results.details.disks import (
     CommitMissingFromHistory,
@@ -19,7 +19,6 @@ from zabcheck.traces.results.details.disks import (
 )
 from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
-from zabcheck.traces.results.outcome import MissingEvidence
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.commits import CommitTracker
 from zabcheck.traces.rules.disks.disk_consistency import LOG_GAP_BUG
@@ -28,7 +27,7 @@ from zabcheck.traces.rules.observations import Observations
 from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Mapping
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
@@ -77,10 +76,9 @@ class DurabilityRule(Rule):
         self.trackers = (self.replaced, self.order, self._observations, self.commits)
         # After `finish`: the omitted commits that replaced disks explain. They are lost, but through no server's fault.
         self.lost_with_disks: list[tuple[Commit, InitialHistory]] = []
-        self._epochs_with_logged_proposals: set[int] = set()
 
     def get_handlers(self) -> EventHandlers:
-        return {Proposed: lambda event: self._epochs_with_logged_proposals.add(get_epoch(event.zxid))}
+        return {}
 
     def finish(self) -> None:
         """Check every committed transaction against the later epochs and every final history."""
@@ -112,25 +110,6 @@ class DurabilityRule(Rule):
                 for sid, history in self._disk_rule.get_final_histories().items()
             )
         )
-
-    def find_missing_evidence(self, guarantee: str) -> MissingEvidence:
-        """Return what a guarantee needs to hold. A commit or a kept proposal may appear in only one log or disk."""
-        voters = set(self.members.for_zxid(UNSET).voters)
-        epochs = set(self._list_uncertain_epochs() if guarantee == COMMIT_DURABILITY else ())
-        # A rotated log may have no event. The disk then shows what its server keeps, but not what it committed.
-        silent = () if guarantee == COMMIT_DURABILITY else self.context.inventory.with_log
-        return MissingEvidence(
-            server_logs=tuple(sorted(voters.difference(self.context.gaps.log_tracks, silent))),
-            transaction_logs=tuple(sorted(voters.difference(self._disk_rule.get_final_histories()))),
-            epochs=tuple(sorted(epochs - self._epochs_with_logged_proposals)),
-        )
-
-    def _list_uncertain_epochs(self) -> Iterator[int]:
-        """Yield the epochs whose last commits a restore may have removed, or a later epoch may have omitted."""
-        yield from self.commits.list_unwitnessed_epochs()
-        for vote in self._epoch_rule.list_initial_votes():
-            if get_counter(vote.zxid) and self.order.find_histories(vote.zxid, vote).find_omitting(vote.zxid):
-                yield get_epoch(vote.zxid)
 
     def _check_epochs_activated(self, finals: Mapping[int, DiskHistory]) -> None:
         """Check that some leader activated each epoch that has records on disk."""
@@ -177,7 +156,8 @@ class DurabilityRule(Rule):
                 history.has_later_epoch(commit.epoch) and history.contains(zxid) for history in later_disks
             )
             if is_kept and commit.is_independent:
-                context.record_comparison(COMMIT_DURABILITY)
+                before = max(get_epoch(zxid), commit.epoch)
+                context.record_comparison(COMMIT_DURABILITY, before, before + 1)
             if commit.needs_quorum:
                 self._check_on_quorum_of_disks(zxid, commit.events, finals)
 

@@ -124,6 +124,10 @@ class InitialHistories:
                 self._next_shorter[pending.pop()] = index
             pending.append(index)
 
+    def get(self, epoch: int) -> InitialHistory | None:
+        index = bisect_right(self._epochs, epoch)
+        return self.ordered[index - 1] if index and self._epochs[index - 1] == epoch else None
+
     def find_omitting(self, zxid: int, after: int = 0) -> InitialHistory | None:
         """Return the first epoch that starts without a transaction, among those after its own and ``after``."""
         index = bisect_right(self._epochs, max(get_epoch(zxid), after))

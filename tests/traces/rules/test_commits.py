@@ -80,9 +80,9 @@ def test_tail_of_the_leader_alone_is_not_committed(tmp_path):
 @pytest.mark.parametrize(
     ("tail", "with_disk", "text"),
     [
-        (5, (1, 2, 3), "holds in"),
-        (5, (2,), "but the recording lacks the transaction logs of servers 1 and 3"),
-        (9, (1, 2, 3), "but the recording lacks the leader's DEBUG log of epoch 1"),
+        (5, (1, 2, 3), "holds at 1 leader change, since "),
+        (5, (2,), "undecided (needs the transaction logs of servers 1 and 3)"),
+        (9, (1, 2, 3), "(no log shows whether a proposal that epoch 2 omits was committed)"),
     ],
 )
 def test_undecided_guarantee_names_the_missing_evidence(tmp_path, tail, with_disk, text):

@@ -621,7 +621,9 @@ class DiskConsistencyRule(Rule):
             return
         (min_end, shortest), (max_end, longest) = min(ends, key=itemgetter(0)), max(ends, key=itemgetter(0))
         if min_end == max_end:
-            self.context.record_comparison(DISCARDED_STAYS_DISCARDED)
+            following = (history.find_first_record_after(epoch) for _, history in ends)
+            later = min((get_epoch(record.zxid) for record in following if record), default=epoch + 1)
+            self.context.record_comparison(DISCARDED_STAYS_DISCARDED, epoch, later)
             self.context.record_pass(TOTAL_ORDER)
             return
         others = (history for _, history in ends if history is not longest and history is not shortest)

@@ -8,10 +8,14 @@ from typing import TYPE_CHECKING, NamedTuple
 import zabcheck
 from tests.real.diagnosis.observe import FAILURE_NAME
 from tests.real.diagnosis.random_operator.truth import (
+    ARCHIVE_NAME,
     EVIDENCE_NAME,
+    LAST_START_NAME,
     ROTATED_NAME,
+    Run,
     Truth,
     derive_truth,
+    find_archive_before,
     find_losses,
     load_run,
 )
@@ -47,31 +51,81 @@ class Result(NamedTuple):
     """the status that is reported with rotated logs, if the run has them"""
     is_on_disk: bool = False
     """whether some disk of the evidence has a lost transaction"""
+    last_start: str | None = None
+    """the status that is reported with the logs since the last start"""
+    holds_at_loss: bool = False
+    """whether, in some view, CommittedSurvives holds at a leader change that has lost a transaction"""
+    with_archive: tuple[tuple[str, str | None], ...] = ()
+    """for each view with probes, the status and the verdict on an earlier archive; for a loss, on the last before it"""
+
+    @property
+    def misses_archive(self) -> bool:
+        return any(status == HEALTHY or verdict == "survived" for status, verdict in self.with_archive)
+
+    @property
+    def statuses(self) -> set[str | None]:
+        return {self.reported, self.rotated, self.last_start, *(status for status, _ in self.with_archive)}
 
     @property
     def mark(self) -> str:
+        if self.truth is Truth.LOSS and (self.holds_at_loss or self.misses_archive):
+            return "WRONG PASS"
         if self.truth is Truth.LOSS and self.reported != DATA_LOSS:
             return "MISSED"
-        if self.truth is Truth.NO_LOSS and self.reported == DATA_LOSS:
+        if self.truth is Truth.NO_LOSS and DATA_LOSS in self.statuses:
             return "FALSE LOSS"
         if self.truth is Truth.NO_LOSS and self.ends_equal and self.reported != HEALTHY:
             return "NOT HEALTHY"
-        if (self.truth is Truth.NO_LOSS and self.rotated == DATA_LOSS) or (
-            self.is_on_disk and self.rotated == HEALTHY
-        ):
+        if self.is_on_disk and self.rotated == HEALTHY:
             return "ROTATED"
         return ""
 
 
-def validate_evidence(folder: Path) -> tuple[str, bool, str]:
-    """Return the reported status, whether CommittedSurvives holds, and a summary of the reasons."""
+class Answer(NamedTuple):
+    status: str | None
+    reasons: str = ""
+    holds: bool = False
+    holding_epochs: frozenset[int] = frozenset()
+    archive: str | None = None
+
+
+def validate_evidence(*folders: Path) -> Answer:
+    if not all(folder.exists() for folder in folders):
+        return Answer(None)
     try:
-        outcome = zabcheck.validate(folder)
+        outcome = zabcheck.validate(list(folders))
     except UsageError as error:
-        return REJECTED, False, str(error)
+        return Answer(REJECTED, str(error))
     except Exception as error:  # noqa: BLE001 - one crash must not hide the other results
-        return CRASHED, False, repr(error)
-    return outcome.status.value, outcome.holds("P1s"), summarize_reasons(outcome)
+        return Answer(CRASHED, repr(error))
+    holding = (each.epoch for each in outcome.leader_changes or () if each.verdicts["P1s"].verdict == "holds")
+    archive = outcome.earlier_archive and outcome.earlier_archive.verdict
+    return Answer(
+        outcome.status.value, summarize_reasons(outcome), outcome.holds("P1s"), frozenset(holding), archive
+    )
+
+
+def score_run(recording: Path, run: Run) -> tuple[Result, str]:
+    """Return the result of a run, and the reasons for its status."""
+    losses = [loss for loss in find_losses(run) if loss.kind is Truth.LOSS]
+    archive = recording / (find_archive_before(run, losses[0]) if losses else ARCHIVE_NAME.format(1))
+    views = [recording / name for name in (EVIDENCE_NAME, ROTATED_NAME, LAST_START_NAME)]
+    whole, rotated, last_start = answers = list(map(validate_evidence, views))
+    paired = [validate_evidence(archive, view) for view in views[1:]]
+    # Only the first epoch without a transaction has lost it.
+    lossy = {loss.omitted_by.number for loss in losses}
+    result = Result(
+        derive_truth(run),
+        run.ends_equal,
+        whole.status,
+        whole.holds,
+        rotated.status,
+        any(run.transactions[loss.name].copies for loss in losses),
+        last_start.status,
+        any(lossy & each.holding_epochs for each in (*answers, *paired)),
+        tuple((each.status, each.archive) for each in paired if each.status),
+    )
+    return result, whole.reasons
 
 
 def compute_figures(results: Sequence[Result]) -> list[Figure]:
@@ -89,15 +143,29 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
         ),
         count_share("loss, reported as healthy", [result.reported == HEALTHY for result in lossy]),
         count_errors("loss, but CommittedSurvives holds", [result.holds for result in lossy]),
+        count_errors("crashed or rejected", [bool(r.statuses & {CRASHED, REJECTED}) for r in results]),
         count_errors(
-            "crashed or rejected", [bool({r.reported, r.rotated} & {CRASHED, REJECTED}) for r in results]
-        ),
-        count_errors(
-            "rotated logs: no loss, reported as data loss", [r.rotated == DATA_LOSS for r in intact]
+            "other views: no loss, reported as data loss",
+            [DATA_LOSS in r.statuses - {r.reported} for r in intact],
         ),
         count_errors(
             "rotated logs: loss on a disk, reported as healthy",
             [r.rotated == HEALTHY for r in lossy if r.is_on_disk],
+        ),
+        count_errors("any view: CommittedSurvives holds at the loss", [r.holds_at_loss for r in lossy]),
+        count_errors(
+            "with the archive before the loss, healthy or survived", [r.misses_archive for r in lossy]
+        ),
+        count_share(
+            "since the last start: loss, reported as healthy", [r.last_start == HEALTHY for r in lossy]
+        ),
+        count_share(
+            "since the last start: no loss and equal trees, reported as healthy",
+            [r.last_start == HEALTHY for r in intact if r.ends_equal],
+        ),
+        count_share(
+            "since the last start: no loss and equal trees, the first archive has survived",
+            [r.with_archive[-1:] == ((HEALTHY, "survived"),) for r in intact if r.ends_equal],
         ),
     ]
 
@@ -107,18 +175,13 @@ def score_operator(folder: Path, seeds: Collection[int] | None) -> bool:
     results = []
     for recording in list_recordings(folder, OBSERVATION_NAME, seeds):
         run = load_run(recording)
-        reported, holds, reasons = validate_evidence(recording / EVIDENCE_NAME)
-        rotated = (
-            validate_evidence(recording / ROTATED_NAME)[0] if (recording / ROTATED_NAME).exists() else None
-        )
-        losses = find_losses(run)
-        is_on_disk = any(loss.kind is Truth.LOSS and run.transactions[loss.name].copies for loss in losses)
-        result = Result(derive_truth(run), run.ends_equal, reported, holds, rotated, is_on_disk)
+        result, reasons = score_run(recording, run)
         results.append(result)
-        lost = sum(loss.kind is result.truth for loss in losses)
+        lost = sum(loss.kind is result.truth for loss in find_losses(run))
         print(  # noqa: T201
             f"{run.seed:4} {run.release} {result.truth:11} {lost or '':3} {'equal' if run.ends_equal else '':5} "
-            f"{result.mark:11} {reported}{', holds' if holds else ''}; rotated {rotated}: {reasons[:100]}",
+            f"{result.mark:11} {result.reported}{', holds' * result.holds}; rotated {result.rotated}; "
+            f"last start {result.last_start}; archive {result.with_archive}: {reasons[:100]}",
             flush=True,
         )
     truths = Counter(result.truth for result in results)

@@ -1,0 +1,128 @@
+"""Decides each guarantee of a recording from its leader changes."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import chain
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.decide.findings import summarize_properties
+from zabcheck.traces.results.details.kinds import FindingKind
+from zabcheck.traces.results.guarantees import (
+    FIRST_GUARANTEE,
+    GUARANTEES,
+    ChangeVerdict,
+    MissingEvidence,
+    UncheckedGuarantee,
+    UncheckedReason,
+)
+from zabcheck.traces.results.status import POSSIBLE_LOSSES, SAFETY_DOUBTS, Status
+from zabcheck.traces.rules.disks.disk_consistency import SAME_ZXID, TOTAL_ORDER
+from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY, ONE_LEADER_PER_EPOCH
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from zabcheck.traces.results.guarantees import LeaderChange
+    from zabcheck.traces.results.outcome import Outcome
+
+# A violation of one of these may have lost a commit, even if no comparison shows that.
+IMPLY_LOSS = (ACK_DURABILITY, ONE_LEADER_PER_EPOCH, SAME_ZXID, TOTAL_ORDER)
+_VERDICT_ORDER = ("violated", "holds", "undecided")
+
+
+def decide_guarantees(outcome: Outcome) -> Outcome:
+    """Return the outcome with the verdicts that follow from all its evidence. Call this again after adding any.
+
+    A guarantee with a finding keeps its verdict. Otherwise it holds if it holds at some leader change, no loss is
+    suspected, and it is not undecided at a full restart, where a restore of all servers would leave no sign.
+    """
+    harmed = [name for name in GUARANTEES if _may_be_violated(name, outcome)]
+    changes = tuple(_withdraw(change, harmed) for change in outcome.leader_changes or ())
+    is_suspect = any(problem.kind in POSSIBLE_LOSSES for problem in outcome.problems)
+    properties, unchecked = [], []
+    for result in outcome.properties:
+        name, verdict, missing = result.property.name, result.verdict, result.missing
+        if name in GUARANTEES and verdict in ("holds", "not decidable"):
+            undecided = [each for each in changes if each.verdicts[name].verdict != "holds"]
+            restarts = [each for each in undecided if each.is_full_restart]
+            obstacles = [each.verdicts[name] for each in (restarts if undecided != [*changes] else changes)]
+            verdict = (
+                "not decidable" if obstacles or is_suspect or not (changes and result.checked) else "holds"
+            )
+            if verdict != "holds" and outcome.leader_changes is not None:
+                unchecked.append(_explain(name, obstacles, has_changes=bool(changes)))
+                missing = unchecked[-1].missing
+        properties.append(replace(result, verdict=verdict, missing=missing))
+    archive = outcome.earlier_archive
+    if archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
+        archive = replace(archive, verdict="undecided")
+    return replace(
+        outcome,
+        earlier_archive=archive,
+        properties=tuple(properties),
+        reason=summarize_properties(properties) if outcome.verdict == "conforms" else outcome.reason,
+        leader_changes=outcome.leader_changes and changes,
+        unchecked_guarantees=tuple(sorted(unchecked, key=lambda each: GUARANTEES.index(each.property))),
+    )
+
+
+def _may_be_violated(name: str, outcome: Outcome) -> bool:
+    """Return whether some harm may belong to any leader change.
+
+    A transaction that a server delivers and an epoch omits violates both guarantees, although a finding names only one.
+    After a wrong DIFF, TRUNC or SNAP, a learner's history need not be the one that its epoch implies.
+    """
+    properties = (*GUARANTEES, *IMPLY_LOSS) if name == FIRST_GUARANTEE else GUARANTEES
+    return (
+        outcome.status in (Status.DATA_LOSS, Status.DIVERGED)
+        or any(each.kind in SAFETY_DOUBTS and each.kind not in POSSIBLE_LOSSES for each in outcome.problems)
+        or any(
+            each.property in properties or each.kind is FindingKind.WRONG_SYNC_DECISION
+            for each in outcome.findings
+        )
+    )
+
+
+def _withdraw(change: LeaderChange, names: Iterable[str]) -> LeaderChange:
+    undecided = ChangeVerdict("undecided", UncheckedReason.OTHER_PROBLEM)
+    withdrawn = {name: undecided for name in names if change.verdicts[name].verdict == "holds"}
+    return replace(change, verdicts={**change.verdicts, **withdrawn})
+
+
+def _explain(name: str, obstacles: Sequence[ChangeVerdict], *, has_changes: bool) -> UncheckedGuarantee:
+    """Return the reason of the last change that prevents a pass, or all the evidence that such changes lack."""
+    lists = zip(*(each.missing for each in obstacles), strict=True)
+    missing = MissingEvidence(*(tuple(sorted({*chain(*each)})) for each in lists))
+    if any(missing):
+        reason = UncheckedReason.MISSING_EVIDENCE
+    elif has_changes:
+        reason = (obstacles[-1].reason if obstacles else None) or UncheckedReason.OTHER_PROBLEM
+    else:
+        reason = UncheckedReason.NO_LEADER_CHANGE
+    return UncheckedGuarantee(name, reason, missing)
+
+
+def merge_leader_changes(views: Sequence[Outcome]) -> tuple[LeaderChange, ...] | None:
+    """Return the changes of the view that shows most, each with the most definite verdicts of any view."""
+    lists = [view.leader_changes for view in views if view.leader_changes is not None]
+    if len(lists) < len(views):
+        return None
+    merged = []
+    for change in max(lists, key=len):
+        same = [change, *(each for each in chain(*lists) if each.epoch == change.epoch)]
+        verdicts = {
+            name: min(
+                (each.verdicts[name] for each in same), key=lambda each: _VERDICT_ORDER.index(each.verdict)
+            )
+            for name in GUARANTEES
+        }
+        is_full_restart = any(each.is_full_restart for each in same)
+        merged.append(
+            replace(
+                max(same, key=lambda each: bool(each.time)),
+                verdicts=verdicts,
+                is_full_restart=is_full_restart,
+            )
+        )
+    return tuple(merged)

@@ -1,0 +1,86 @@
+"""The verdicts on the two guarantees at each leader change of a recording."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.traces.event import Hex
+
+GUARANTEES = tuple(STATEMENT_BY_GUARANTEE)
+FIRST_GUARANTEE, SECOND_GUARANTEE = GUARANTEES
+
+
+class MissingEvidence(NamedTuple):
+    """The evidence that a recording lacks, and that could show a violation of a guarantee."""
+
+    server_logs: tuple[int, ...] = ()
+    """the voters without a log"""
+    transaction_logs: tuple[int, ...] = ()
+    """the voters without a disk"""
+    epochs: tuple[int, ...] = ()
+    """the epochs that may have had further commits"""
+
+
+class UncheckedReason(StrEnum):
+    """The reason why a guarantee without a finding does not hold. The values appear in JSON reports."""
+
+    NO_LEADER_CHANGE = "no leader change"  # the logs and disks show one epoch at most
+    MISSING_EVIDENCE = "missing evidence"  # see `MissingEvidence`
+    UNLOGGED_ELECTION = "unlogged election"  # the logs lack the leader change, or a part of it
+    NO_COMPARISON = "no comparison"  # the evidence shows no suitable transaction before a leader change
+    OTHER_PROBLEM = "other problem"  # another result may imply a violation
+
+
+@dataclass(frozen=True)
+class UncheckedGuarantee:
+    """A guarantee that is ``not decidable``."""
+
+    property: str
+    reason: UncheckedReason
+    missing: MissingEvidence
+    """empty unless that is the reason"""
+
+
+@dataclass(frozen=True)
+class ChangeVerdict:
+    """The verdict on one guarantee at one leader change."""
+
+    verdict: Literal["holds", "violated", "undecided"]
+    reason: UncheckedReason | None = None
+    """set if it is undecided"""
+    missing: MissingEvidence = field(default_factory=MissingEvidence)
+
+
+@dataclass(frozen=True)
+class LeaderChange:
+    """The establishment of an epoch that has a predecessor."""
+
+    epoch: int
+    leader: int | None
+    time: str
+    """as the logs show it; empty if they do not"""
+    is_full_restart: bool
+    """whether the logs show that all servers had stopped"""
+    omits_proposal: bool
+    """whether the epoch starts without the last transaction of some server's vote"""
+    verdicts: Mapping[str, ChangeVerdict]
+    """by guarantee"""
+
+
+@dataclass(frozen=True)
+class ArchiveComparison:
+    """The fate of the commits in an earlier archive of the ensemble."""
+
+    name: str
+    verdict: Literal["survived", "lost", "undecided"]
+    zxid: Hex | None = None
+    """the last transaction that may have been committed in the archive; ``None`` if it lacks too many disks"""
+    unlinked_epoch: int | None = None
+    """an epoch since then whose initial history the later archive does not show"""

@@ -1,0 +1,62 @@
+"""Decides whether the commits in an earlier archive are in the ensemble's last history."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.event import Hex
+from zabcheck.traces.results.guarantees import ArchiveComparison
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.traces.results.inventory import EarlierArchive
+    from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
+    from zabcheck.traces.rules.epoch_order import EpochOrder
+
+
+def compare_archive(
+    archive: EarlierArchive,
+    copies: Sequence[DiskHistory],
+    disks: Mapping[int, DiskHistory],
+    order: EpochOrder,
+    last_epoch: int,
+) -> ArchiveComparison:
+    """Follow the initial histories back from the last epoch to the last transaction that may have been committed.
+
+    The disk rule compares the records that a copy shares with a disk, so a shared record excludes a reused zxid.
+    """
+    earlier = {each.server: each for each in copies if each.image.name in archive.folders}
+    if (zxid := _bound_commits(archive, earlier)) is None:
+        return ArchiveComparison(archive.name, "undecided")
+    ends = [disk.find_last_transaction() for disk in disks.values() if _is_complete(disk)]
+    if order.find_omitting(zxid, 0) or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid):
+        return ArchiveComparison(archive.name, "lost", zxid)
+    epoch, histories = last_epoch, order.find_histories(zxid)
+    while epoch > get_epoch(zxid):
+        if (history := histories.get(epoch)) is None or get_epoch(history.zxid) >= epoch:
+            return ArchiveComparison(archive.name, "undecided", zxid, epoch)
+        epoch = get_epoch(history.zxid)
+    holders = {sid for sid, disk in disks.items() if _is_complete(disk) and disk.last_zxid >= zxid}
+    is_shared = any(
+        first.zxid <= zxid <= last.zxid for disk in disks.values() for first, last in disk.contiguous_ranges
+    )
+    is_kept = is_shared and not order.has_reused_numbers and order.members.is_quorum(frozenset(holders))
+    return ArchiveComparison(archive.name, "survived" if is_kept else "undecided", zxid)
+
+
+def _bound_commits(archive: EarlierArchive, disks: Mapping[int, DiskHistory]) -> Hex | None:
+    """Return the last zxid that a probe shows, or that a quorum may have had. A missing disk may have had any."""
+    ends = {sid: disk.find_last_transaction() for sid, disk in disks.items() if _is_complete(disk)}
+    for zxid in sorted(filter(get_counter, ends.values())):
+        beyond = frozenset(sid for sid in archive.members.voters if ends.get(sid, inf) > zxid)
+        if not archive.members.is_quorum(beyond):
+            return Hex(max(zxid, archive.probed_zxid))
+    return None
+
+
+def _is_complete(disk: DiskHistory) -> bool:
+    """Return whether the end of a disk is known. A copy of a running server may end within a record."""
+    return bool(disk.contiguous_ranges) and all(log.is_torn or not log.damage for log in disk.directory.logs)

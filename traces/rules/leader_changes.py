@@ -1,0 +1,185 @@
+"""Lists the leader changes, and weighs the evidence for each guarantee at each of them.
+
+The other rules find the violations. A change at which they find none holds only with positive evidence: for the first
+guarantee, a bound on the commits before it; for the second, a comparison of histories across it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.event import Operation, Proposed
+from zabcheck.traces.membership.members import UNSET
+from zabcheck.traces.results.guarantees import (
+    FIRST_GUARANTEE,
+    GUARANTEES,
+    SECOND_GUARANTEE,
+    ChangeVerdict,
+    LeaderChange,
+    MissingEvidence,
+    UncheckedReason,
+)
+from zabcheck.traces.results.incident import format_log_time
+from zabcheck.traces.results.location import is_from_text_log
+from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.epoch_order import Epoch
+from zabcheck.traces.rules.witnesses import Witnesses
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.results.finding import Finding
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.epoch_order import EpochOrder
+    from zabcheck.traces.rules.initial_histories import InitialHistory
+    from zabcheck.traces.rules.logs.epochs import EpochRule
+
+
+class LeaderChanges(Rule):
+    """Query it only after all rules have finished."""
+
+    def __init__(
+        self,
+        context: ValidationContext,
+        epoch_rule: EpochRule,
+        disk_rule: DiskConsistencyRule,
+        order: EpochOrder,
+    ) -> None:
+        super().__init__(context)
+        self._epoch_rule, self._disk_rule, self._order = epoch_rule, disk_rule, order
+        self.witnesses = Witnesses(context, disk_rule)
+        self._with_proposals: set[int] = set()  # the epochs whose leaders log each proposal
+        self._with_replies: set[int] = set()  # the epochs that a client history covers
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Proposed: lambda event: self._with_proposals.add(get_epoch(event.zxid)),
+            Operation: self._on_operation,
+        }
+
+    def _on_operation(self, event: Operation) -> None:
+        if event.ok and event.zxid:
+            self._with_replies.add(get_epoch(event.zxid))
+
+    def list_epochs(self) -> list[Epoch]:
+        """Return the established epochs that the logs or the disks show, in order."""
+        order, shown = self._order, set[int]()
+        if not order.has_reused_numbers:  # a disk does not show to which use of a number its records belong
+            for disk in self._disk_rule.get_final_histories().values():
+                zxids = (*(last.zxid for _, last in disk.contiguous_ranges), *disk.snapshot_zxids)
+                shown |= {get_epoch(zxid) for zxid in zxids if get_counter(zxid)}
+            for _, history in order.list_initial_histories():
+                shown |= {history.epoch, get_epoch(history.zxid)} if history.zxid else {history.epoch}
+        unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})
+        return sorted((*order.epochs, *unlogged), key=lambda epoch: (epoch.numbering, epoch.number))
+
+    def list_changes(self, findings: Sequence[Finding]) -> Iterator[LeaderChange]:
+        """Yield each leader change, given the findings that the evidence supports."""
+        order, epochs = self._order, self.list_epochs()
+        histories = {(numbering, each.epoch): each for numbering, each in order.list_initial_histories()}
+        violated = self._place_violations(findings, epochs)
+        votes = (vote for vote in self._epoch_rule.list_initial_votes() if get_counter(vote.zxid))
+        omitting = (order.find_histories(vote.zxid, vote).find_omitting(vote.zxid) for vote in votes)
+        with_omission = {history.epoch for history in omitting if history}
+        for previous, epoch in pairwise(epochs):
+            history, activation = histories.get((epoch.numbering, epoch.number)), epoch.activation
+            omits_proposal = epoch.number in with_omission
+            verdicts = {
+                FIRST_GUARANTEE: self._weigh_commits(previous, epoch, history, omits_proposal=omits_proposal),
+                SECOND_GUARANTEE: self._weigh_comparisons(epoch),
+            }
+            for name in GUARANTEES:
+                if epoch in violated[name]:
+                    verdicts[name] = ChangeVerdict("violated")
+                elif order.has_reused_numbers:
+                    verdicts[name] = ChangeVerdict("undecided", UncheckedReason.OTHER_PROBLEM)
+            yield LeaderChange(
+                epoch.number,
+                history.leader if history else activation.server if activation else None,
+                format_log_time(activation.wall if activation else None),
+                is_full_restart=self.witnesses.is_full_restart(epoch.number),
+                omits_proposal=omits_proposal,
+                verdicts=verdicts,
+            )
+
+    def _place_violations(
+        self, findings: Sequence[Finding], epochs: Sequence[Epoch]
+    ) -> dict[str, set[Epoch]]:
+        """Return, by property, the epochs that omit the transaction of a violation, or else follow its epoch."""
+        placed: dict[str, set[Epoch]] = defaultdict(set)
+        for finding in (each for each in findings if each.property in GUARANTEES and not each.doubt_reason):
+            zxid = finding.zxid or 0
+            numbering = self._order.find_epoch(zxid, finding.events[0]).numbering
+            omitting = self._order.find_omitting(zxid, numbering)
+            later = [each for each in epochs if (each.numbering, each.number) > (numbering, get_epoch(zxid))]
+            found = [each for each in later if omitting and each.number == omitting.epoch] or later
+            placed[finding.property].update(found[:1] if zxid else ())
+        return placed
+
+    def find_missing_files(self, guarantee: str) -> MissingEvidence:
+        """Return the files that every change needs. A commit or a kept proposal may appear in only one log or disk."""
+        voters = set(self.members.for_zxid(UNSET).voters)
+        # A rotated log may have no event. The disk then shows what its server keeps, but not what it committed.
+        silent = () if guarantee == FIRST_GUARANTEE else self.context.inventory.with_log
+        return MissingEvidence(
+            server_logs=tuple(sorted(voters.difference(self.context.gaps.log_tracks, silent))),
+            transaction_logs=tuple(sorted(voters.difference(self._disk_rule.get_final_histories()))),
+        )
+
+    def _weigh_comparisons(self, epoch: Epoch) -> ChangeVerdict:
+        if any(missing := self.find_missing_files(SECOND_GUARANTEE)):
+            return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
+        if any(epoch.number in each for each in self.context.get_compared_epochs(SECOND_GUARANTEE)):
+            return ChangeVerdict("holds")
+        reason = UncheckedReason.NO_COMPARISON if epoch.activation else UncheckedReason.UNLOGGED_ELECTION
+        return ChangeVerdict("undecided", reason)
+
+    def _weigh_commits(
+        self, previous: Epoch, epoch: Epoch, history: InitialHistory | None, *, omits_proposal: bool
+    ) -> ChangeVerdict:
+        missing = self.find_missing_files(FIRST_GUARANTEE)
+        # Unlike a server's own trace, an INFO log does not show whether an omitted proposal was committed.
+        is_traced = previous.number in self._with_proposals or bool(
+            previous.activation and not is_from_text_log(previous.activation)
+        )
+        is_witnessed = history is not None and self._is_witnessed(previous, history)
+        is_bounded = is_traced or (
+            not omits_proposal and (is_witnessed or previous.number in self._with_replies)
+        )
+        if not is_bounded and (omits_proposal or self.witnesses.is_full_restart(epoch.number)):
+            missing = missing._replace(epochs=(previous.number,))
+        if any(missing):
+            return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
+        if history is None or not is_bounded:
+            return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
+        compared = self.context.get_compared_epochs(FIRST_GUARANTEE)
+        if not any(each.start <= epoch.number for each in compared):
+            return ChangeVerdict("undecided", UncheckedReason.NO_COMPARISON)
+        return ChangeVerdict("holds")
+
+    def _is_witnessed(self, previous: Epoch, history: InitialHistory) -> bool:
+        """Return whether a history has the vote of the previous leader, or the votes of a server of every quorum."""
+        order = self._order
+
+        def is_included(vote: int | None) -> bool:
+            # A zxid with counter 0 stands for the initial history of its epoch.
+            while vote and vote > history.zxid and not get_counter(vote):
+                start = order.find_histories(vote).get(get_epoch(vote))
+                vote = start.zxid if start and start.zxid < vote else None
+            return vote is not None and vote <= history.zxid
+
+        if history.epoch == previous.number + 1 and is_included(
+            self.witnesses.find_leaders_vote(previous.number)
+        ):
+            return True
+        # A server that has restarted may have got another server list. The previous leader's log shows the old quorum.
+        votes = self.witnesses.find_votes(history.epoch, allows_restart=bool(previous.supporters))
+        included = {sid for sid, vote in votes.items() if is_included(vote)}
+        servers = previous.members.union(
+            previous.voters or (), self.members.sids, self.context.histories.servers
+        )
+        return bool(included) and not order.is_quorum(previous, servers - included, history.zxid)

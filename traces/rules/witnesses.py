@@ -1,0 +1,151 @@
+"""Finds the *witnesses* of a leader change: the servers whose logs bound what they had acknowledged before it.
+
+A server that stops serving votes with the last zxid that it has. If it has not restarted since it served, no restore
+can have lowered that zxid. A vote after a restart is no such evidence.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.event import (
+    Activated,
+    ElectionBegan,
+    FirstProposal,
+    Left,
+    Missing,
+    Notified,
+    Started,
+    UptodateReceived,
+)
+from zabcheck.traces.history.server import State
+from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.rules.base import Rule
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from zabcheck.traces.event import Base
+    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+
+
+@dataclass
+class Service:
+    """A time in which a server served, and the time until it serves again. Each log begins with one of epoch 0."""
+
+    epoch: int | None  # ``None`` until a line shows it
+    is_leader: bool = False
+    has_elected: bool = False  # whether it took part in the election, and did not find an established leader
+    has_ended: bool = False
+    vote: int | None = None  # the zxid with which the same process then voted
+    has_restart: bool = False
+    has_gap: bool = False
+
+
+class Witnesses(Rule):
+    """Collects each server's services. Query it only after the last event."""
+
+    def __init__(self, context: ValidationContext, disk_rule: DiskConsistencyRule) -> None:
+        super().__init__(context)
+        self._disk_rule = disk_rule
+        self._services: dict[int, list[Service]] = defaultdict(
+            lambda: [Service(0, has_ended=True, has_gap=True)]
+        )
+        self._found_leader: set[int] = set()  # in their current elections
+
+    def get_handlers(self) -> EventHandlers:
+        return {
+            Activated: lambda event: self._begin(event, int(event.epoch), is_leader=True),
+            UptodateReceived: self._on_uptodate,
+            FirstProposal: self._on_first_proposal,
+            Left: self._on_left,
+            ElectionBegan: self._on_election_began,
+            Notified: self._on_notified,
+            Started: self._on_started,
+            Missing: self._on_missing,
+        }
+
+    def _get_last(self, event: Base) -> Service:
+        return self._services[event.server or 0][-1]
+
+    def _begin(self, event: Base, epoch: int | None, *, is_leader: bool = False) -> None:
+        sid = event.server or 0
+        self._services[sid].append(Service(epoch, is_leader, is_leader or sid not in self._found_leader))
+
+    def _on_uptodate(self, event: UptodateReceived) -> None:
+        self._begin(event, self.context.histories.get(event.server).current.epoch)
+
+    def _on_first_proposal(self, event: FirstProposal) -> None:
+        if not (last := self._get_last(event)).has_ended:
+            last.epoch = last.epoch or get_epoch(event.zxid)
+
+    def _on_left(self, event: Left) -> None:
+        """Add the service whose beginning the log lacks."""
+        state = self.context.histories.get(event.server).current.state
+        if self._get_last(event).has_ended and state in (State.UNKNOWN, State.SERVING):
+            self._services[event.server or 0].append(Service(None))
+
+    def _on_election_began(self, event: ElectionBegan) -> None:
+        self._found_leader.discard(event.server or 0)
+        history, last = self.context.histories.get(event.server), self._get_last(event)
+        # A vote below a transaction that the server has logged does not describe its disk.
+        if not (last.has_ended or is_unset(event.zxid) or event.zxid < history.disk.last_zxid):
+            last.vote = int(event.zxid)
+        last.has_ended = True
+
+    def _on_notified(self, event: Notified) -> None:
+        last = self._get_last(event)
+        if event.state == "leading":
+            self._found_leader.add(event.server or 0)
+        is_own = event.sender == event.server == event.leader and event.state == "looking"
+        if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
+            last.epoch = int(event.epoch)
+
+    def _on_started(self, event: Started) -> None:
+        last = self._get_last(event)
+        last.has_ended = last.has_restart = True
+        last.has_gap |= self.context.histories.get(event.server).may_have_log_gap
+
+    def _on_missing(self, event: Missing) -> None:
+        if event.server in self._services and event.track == self.context.gaps.log_tracks.get(event.server):
+            last = self._get_last(event)
+            last.has_ended = last.has_gap = True
+
+    def _list_passages(self, epoch: int) -> Iterator[tuple[int, Service, Service]]:
+        """Yield each server's last service before an epoch, and its next one."""
+        disks = self._disk_rule.get_final_histories()
+        for sid, services in self._services.items():
+            if services[-1].epoch is None and sid in disks and (files := disks[sid].epoch_files):
+                services[-1].epoch = files.current
+            for before, after in pairwise(services):
+                if before.epoch is not None and before.epoch < epoch <= (after.epoch or 0):
+                    yield sid, before, after
+
+    def find_votes(self, epoch: int, *, allows_restart: bool) -> dict[int, int]:
+        """Return the zxid of each witness. With ``allows_restart``, it may have restarted after its vote."""
+        return {
+            sid: before.vote
+            for sid, before, _ in self._list_passages(epoch)
+            if before.vote is not None and not before.has_gap and (allows_restart or not before.has_restart)
+        }
+
+    def find_leaders_vote(self, epoch: int) -> int | None:
+        """Return the zxid with which the leader of an epoch left it."""
+        services = (each for own in self._services.values() for each in own)
+        return next((each.vote for each in services if each.is_leader and each.epoch == epoch), None)
+
+    def is_full_restart(self, epoch: int) -> bool:
+        """Return whether no server is seen to run through a leader change, and one has started into its election.
+
+        A log that begins with a later start shows nothing, and neither does a server that joined the epoch late.
+        """
+        passages = [each for each in self._list_passages(epoch) if each[1].epoch or each[2].epoch == epoch]
+        return all(before.has_restart for _, before, _ in passages) and (
+            any(after.has_elected and after.epoch == epoch for _, _, after in passages)
+            or {sid for sid, _, _ in passages} >= set(self.members.voters)
+        )
