@@ -405,7 +405,7 @@ class LoggedAgain(Base, tag="logged_again"):
 
 
 class Alarm(Base, tag="alarm"):
-    """A server reported a serious error."""
+    """A server reported a serious error, or the use of a feature that the model lacks."""
 
     what: Literal[
         "log thread died",
@@ -417,6 +417,8 @@ class Alarm(Base, tag="alarm"):
         "same id",
         "out of memory",
         "invalid snapshot",
+        "database restored",
+        "read-only mode",
     ]
     text: str | None = None
     zxid: Hex | None = None

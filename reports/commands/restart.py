@@ -126,6 +126,7 @@ def _list_caveats(result: RestartCheck) -> Iterator[Field]:
     fields = {
         "Undecided": describe_doubts(restart.limitations, restart.disks) if is_undecided else "",
         "Input": "; ".join(restart.notes),
+        "Not covered": "; ".join(result.unmodeled_settings),
         "Assumes": "; ".join(own),
         "Bounds": "; ".join(each for each in result.assumptions if each not in own),
         "What if": "add --down N, --wipe N or --restore N=DIR" if result.verdict == "holds" else "",

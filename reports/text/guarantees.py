@@ -57,6 +57,8 @@ def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: b
     same = [each for each in others if each.verdicts[name].reason is unchecked.reason]
     last = max(reversed(same), key=lambda each: each.is_full_restart, default=None)
     reason = describe_change(last, name) if last else TEXT_BY_REASON[unchecked.reason]
+    if last and last.is_full_restart and name == FIRST_GUARANTEE and not outcome.earlier_archive:
+        reason += "; add an archive from before"
     return f"undecided{f' at {len(others)} of {total}' * bool(held and others)} ({reason})"
 
 
@@ -71,7 +73,7 @@ def describe_change(change: LeaderChange, name: str) -> str:
         return verdict.verdict
     if verdict.missing.epochs and not any(verdict.missing._replace(epochs=())):
         if change.is_full_restart:
-            return f"all servers restarted before epoch {change.epoch}; collect before a restart too"
+            return f"all servers restarted before epoch {change.epoch}"
         return f"no log shows whether a proposal that epoch {change.epoch} omits was committed"
     return TEXT_BY_REASON[verdict.reason].format(
         missing=join_with_and(_list_missing_files(verdict.missing)),

@@ -53,6 +53,8 @@ def _describe_loss(loss: DataLoss, incident: Incident | None) -> str:
             f"{refusal.last_zxid}{format_time_clause('at', loss.when)}; the servers "
             "started with empty or older data directories, unless the client belongs to another ensemble"
         )
+    if loss.follows_restore:
+        return "the restored data, and every write between the restore and that election"
     if loss.is_probable:
         holder = name_servers(loss.still_on, incident) if loss.still_on else "a server that has since joined"
         verb = "had" if not loss.still_on else "have" if len(loss.still_on) > 1 else "has"

@@ -13,6 +13,7 @@ import subprocess
 import time
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from urllib.request import ProxyHandler, Request, build_opener
 
 import pytest
 from kazoo.client import KazooClient
@@ -22,6 +23,7 @@ from tests.real.jars import require_build
 from tests.real.slow_proxy import open_slow_proxy
 from zabcheck import validate
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath, detect_release
+from zabcheck.implementation.local.layout import free_ports
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
@@ -174,6 +176,49 @@ def delete_snapshots(ensemble, sid):
     for file in (home / "txn/version-2/log.100000001", *home.glob("data/version-2/snapshot.*")):
         file.unlink()
     ensemble.start_and_fail(sid)
+
+
+def send_admin_command(ensemble, sid, name, data=None):
+    url = f"http://127.0.0.1:{ensemble.admin_ports[sid]}/commands/{name}"
+    headers = {"Authorization": "digest root:example", "Content-Type": "application/octet-stream"}
+    with build_opener(ProxyHandler({})).open(Request(url, data, headers), timeout=TIMEOUT) as response:
+        return response.read()
+
+
+def restore_in_memory(ensemble, *, moves_files):
+    """Return all servers to an earlier snapshot by the admin command, and write again."""
+    ensemble.admin_ports = dict(zip(ensemble.clients, free_ports(len(ensemble.clients)), strict=True))
+    for sid, port in ensemble.admin_ports.items():
+        settings = {"enableServer": "true", "serverAddress": "127.0.0.1", "serverPort": port}
+        ensemble.configure(sid, {f"admin.{key}": value for key, value in settings.items()})
+        ensemble.options[sid] = ["-Dzookeeper.admin.rateLimiterIntervalInMS=0"]
+    ensemble.start_and_fill()
+    backup, kept = send_admin_command(ensemble, ensemble.leader(), "snapshot"), dict(ensemble.acknowledged)
+    ensemble.write(5)
+    ensemble.assert_trees_complete()
+    for sid in ensemble.clients:
+        for file in list(ensemble.get_home(sid).glob("*/version-2/*")) if moves_files else ():
+            file.unlink()
+        send_admin_command(ensemble, sid, "restore", backup)
+    ensemble.acknowledged = kept
+    ensemble.write(2)
+
+
+def repair_admin_restore(ensemble, *, moves_files=False):
+    restore_in_memory(ensemble, moves_files=moves_files)
+    ensemble.request_advice(AdviceKind.SAVE_RESTORED_DATA)
+    leader = ensemble.leader()
+    for sid in ensemble.clients:
+        send_admin_command(ensemble, sid, "snapshot")
+    for sid in sorted(ensemble.clients, key=lambda sid: sid == leader):
+        ensemble.kill(sid)
+        time.sleep(2)  # the leader loses its quorum, and votes with its old database
+    for sid in ensemble.clients:
+        ensemble.start(sid)
+
+
+def repair_admin_restore_without_files(ensemble):
+    repair_admin_restore(ensemble, moves_files=True)
 
 
 def repair_deleted_snapshots(ensemble):
@@ -578,7 +623,10 @@ CASES = {
     repair_name_resolution: AdviceKind.FIX_NAME_RESOLUTION,
     repair_small_heap: AdviceKind.ADD_MEMORY,
     repair_full_disk: AdviceKind.FREE_DISK_SPACE,
+    repair_admin_restore: AdviceKind.SAVE_RESTORED_DATA,
+    repair_admin_restore_without_files: AdviceKind.SAVE_RESTORED_DATA,
 }
+BUILDS = dict.fromkeys((repair_admin_restore, repair_admin_restore_without_files), "3.9.6")
 
 
 def test_all_advice_is_tested_or_read_only():
@@ -595,7 +643,7 @@ def test_all_advice_is_tested_or_read_only():
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("repair", CASES, ids=lambda repair: repair.__name__.removeprefix("repair_"))
 def test_advice_restores_the_complete_tree_on_all_servers(repair, tmp_path):
-    ensemble = Deployment(tmp_path, build_classpath(require_build()), SIZES.get(repair, 3))
+    ensemble = Deployment(tmp_path, build_classpath(require_build(BUILDS.get(repair))), SIZES.get(repair, 3))
     try:
         repair(ensemble)
         ensemble.write(3)

@@ -55,7 +55,10 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
                 missing = unchecked[-1].missing
         properties.append(replace(result, verdict=verdict, missing=missing))
     archive = outcome.earlier_archive
-    if archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
+    reused = (each.zxid for each in outcome.findings if each.property == SAME_ZXID and not each.doubt_reason)
+    if archive and archive.zxid and any(zxid and zxid <= archive.zxid for zxid in reused):
+        archive = replace(archive, verdict="lost")
+    elif archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
         archive = replace(archive, verdict="undecided")
     return replace(
         outcome,

@@ -260,7 +260,9 @@ def recommend_next_step(incident: Incident) -> Advice | None:
 
 
 def _preserve_memory(outcome: Outcome) -> Advice | None:
-    """Return the advice to stop nothing, if each server that serves would restart without some of its data."""
+    """Return the advice for data that only the memory of the serving servers has."""
+    if any(each.kind is ProblemKind.RESTORED_IN_MEMORY for each in outcome.problems):
+        return Advice(AdviceKind.SAVE_RESTORED_DATA)
     unfit = {sid for each in outcome.problems if each.kind in _DISK_PROBLEMS for sid in each.servers}
     incident, reports = outcome.incident, outcome.server_reports
     probed = reports.list_servers(*ROLE_BY_MODE) if reports else ()

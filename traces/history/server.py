@@ -100,6 +100,7 @@ class ServerHistory(Struct, frozen=True):
     may_have_log_gap: bool = False  # since the last start, at a file boundary or an omission
     log_end_time: float | None = None
     has_clock_setback: bool = False  # the log's times then do not order its lines with a probe
+    has_read_only_mode: bool = False
     # The remaining fields are set after the last event.
     probe: ServerReport | None = None  # unless it proves nothing, or the logs have later evidence
     clock_offsets: Mapping[int, float] = {}  # by sid: its clock minus this one

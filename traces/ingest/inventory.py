@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.logs.files import ServerLog
+    from zabcheck.traces.results.server_reports import ServerReport
 
 # The name of PrepRequestProcessor's thread. On a leader, the port is -1.
 STANDALONE_THREAD_PATTERN = re.compile(rb"ProcessThread\(sid:0 cport:\d")
@@ -33,6 +34,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
     anonymous_logs = files.logs.get(files.anonymous_server, {}) if files.anonymous_server is not None else {}
 
     reports = read_server_reports(files.server_reports)
+    by_server = {report.server: report for report in reports.reports} if reports else {}
 
     endpoints = recording.ensemble.endpoints if recording.ensemble else {}
 
@@ -47,7 +49,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         with_log=frozenset(files.logs),
         anonymous=files.anonymous_server,
         is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
-        reports={report.server: report for report in reports.reports} if reports else {},
+        reports=by_server,
         served_zxids=[
             (recording.redact_file_path(name), each) for name, each in recording.list_served_zxids()
         ],
@@ -58,30 +60,38 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         is_one_ensemble=recording.is_one_ensemble,
         removed=recording.removed_servers,
         earlier_archive=_summarize_archive(recording),
-        with_log_dir=frozenset(sid for sid in recording.layouts if _has_log_dir(recording, sid)),
+        with_log_dir=frozenset(
+            sid for sid in recording.layouts if _has_log_dir(recording, sid, by_server.get(sid))
+        ),
     )
 
 
 def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
     if (archive := recording.earlier_archive) is None:
         return None
-    folders = (folder for own in archive.files.disks.values() for folder in own)
+    folders = {folder for own in archive.files.disks.values() for folder in own}
     probed = (report.zxid or 0 for _, report in list_served_zxids(archive.files.server_reports))
     return EarlierArchive(
         recording.redact_file_path(archive.name),
         archive.find_members(),
-        frozenset(map(recording.redact_file_path, folders)),
+        frozenset(track for _, track, folder, _ in recording.list_images() if folder in folders),
         max(filter(get_counter, probed), default=0),
     )
 
 
-def _has_log_dir(recording: OpenRecording, sid: int) -> bool:
+def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport | None) -> bool:
     layout, folders = recording.layouts[sid], recording.find_folders(sid)
     empty = recording.files.empty_folders.get(sid, ())
     return bool(
         any(file.basename.startswith("log.") for file in layout.files)
         or any(get_basename(folder) == DATA_FOLDER for folder in empty)
         or (layout.files and folders and folders.logs == folders.data)
+        # The collection script puts both folders beside the probe.
+        or (
+            probe
+            and probe.is_collected
+            and any(f"/s{sid}/{DATA_FOLDER}/" in file.name for file in layout.files)
+        )
         or (layout.set_aside and not layout.files)
     )
 

@@ -28,6 +28,12 @@ from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import ITF_FILE_SIZE
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
+from zabcheck.model.zookeeper.catalog.unmodeled_settings import (
+    READ_ONLY_MODE,
+    UNMODELED_SETTINGS,
+    UnmodeledSetting,
+    find_unmodeled_settings,
+)
 from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import (
@@ -66,6 +72,7 @@ from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_se
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_before
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
+from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
@@ -75,6 +82,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base, TreeFault
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
@@ -269,6 +277,16 @@ class OpenRecording:
                 prefix = f"wire{number or ''}"
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
+    def list_unmodeled_settings(self, histories: Mapping[int, ServerHistory]) -> list[UnmodeledSetting]:
+        """Return those that some zoo.cfg, log or probe shows."""
+        found = {*chain.from_iterable(map(find_unmodeled_settings, self.files.settings.by_path.values()))}
+        found.update(self.ensemble.unmodeled_settings if self.ensemble else ())
+        reports = read_server_reports(self.files.server_reports)
+        is_logged = any(history.has_read_only_mode for history in histories.values())
+        if is_logged or (reports and reports.list_servers(ServerMode.READ_ONLY)):
+            found.add(READ_ONLY_MODE)
+        return [each for each in UNMODELED_SETTINGS if each in found]
+
     def list_served_zxids(self) -> list[tuple[str, ServerReport]]:
         """Return `four_letter_words.list_served_zxids` for the probes of all archives."""
         return [*list_served_zxids(self.files.earlier_reports), *list_served_zxids(self.files.server_reports)]
@@ -302,22 +320,21 @@ class OpenRecording:
     def read_disks(self, *, has_runs: bool = False) -> list[Iterator[Base]]:
         """Return one event stream for each server's disk and for each copy of a disk; see `read_data_dir`."""
         detail, scans = bool(self.files.histories or self.lock_paths), self.snapshot_scans
-        streams: list[Iterator[Base]] = []
+        return [
+            data_dir.read_data_dir(
+                sources, Track(track, sid), name, detail=detail, has_runs=has_runs, scans=scans
+            )
+            for sid, track, name, sources in self.list_images()
+        ]
+
+    def list_images(self) -> Iterator[tuple[int, str, str, list[Source]]]:
+        """Yield the server, the track, the folder of a copy or else ``""``, and the files of each disk and copy."""
         for sid, layout in self.layouts.items():
             for number, (name, files) in enumerate({"": layout.files, **layout.join_copies()}.items()):
                 # A repair sets wrong epoch files aside, so they are no evidence of a server's fault.
-                sources = [
-                    each for each in files if name not in layout.set_aside or each.basename not in EPOCH_FILES
-                ]
-                if not sources:
-                    continue
-                track = Track(f"s{sid}/disk" if not name else f"s{sid}/copy{number}/disk", sid)
-                streams.append(
-                    data_dir.read_data_dir(
-                        sources, track, name, detail=detail, has_runs=has_runs, scans=scans
-                    )
-                )
-        return streams
+                is_set_aside = name in layout.set_aside
+                if sources := [each for each in files if not (is_set_aside and each.basename in EPOCH_FILES)]:
+                    yield sid, f"s{sid}/copy{number}/disk" if name else f"s{sid}/disk", name, sources
 
 
 def open_recording(

@@ -33,7 +33,7 @@ ARCHIVE_PATTERN = re.compile(r"\.(?:tar|t[gbx]z2?|zip|7z)(?:\.|$)", re.IGNORECAS
 RENAMED_PATTERN = re.compile(r"(?:log|snapshot)[._-][0-9a-f]+00[0-9a-f]{6}|^(?:log|snapshot)\.[0-9a-f]+[-_~]")
 
 
-class UnmodeledSetting(NamedTuple):
+class StartSetting(NamedTuple):
     """A setting in zoo.cfg that changes the start of a server on some disks."""
 
     key: str
@@ -41,13 +41,13 @@ class UnmodeledSetting(NamedTuple):
     affects: Callable[[Disk], bool]
 
 
-UNMODELED_SETTINGS = (
+START_SETTINGS = (
     # A server without data does not vote.
-    UnmodeledSetting("db.autocreate", "true", lambda disk: not disk.snapshot_name),
+    StartSetting("db.autocreate", "true", lambda disk: not disk.snapshot_name),
     # A server exits if a version-2 is missing. A recording does not show empty folders.
-    UnmodeledSetting("datadir.autocreate", "true", lambda disk: not disk.runs),
+    StartSetting("datadir.autocreate", "true", lambda disk: not disk.runs),
     # A server starts from its logs alone.
-    UnmodeledSetting(
+    StartSetting(
         "snapshot.trust.empty", "false", lambda disk: disk.recovery.failure is StartFailure.NO_SNAPSHOT
     ),
 )
@@ -62,7 +62,7 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
         yield Doubt(DoubtKind.SERVER_LISTS, detail=conflict)
     if recording.ensemble and recording.ensemble.has_oracle:
         yield Doubt(DoubtKind.ORACLE)
-    for key, default, affects in UNMODELED_SETTINGS:
+    for key, default, affects in START_SETTINGS:
         values = {
             disk.server: each[key]
             for disk in disks

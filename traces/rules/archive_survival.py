@@ -28,7 +28,7 @@ def compare_archive(
 
     The disk rule compares the records that a copy shares with a disk, so a shared record excludes a reused zxid.
     """
-    earlier = {each.server: each for each in copies if each.image.name in archive.folders}
+    earlier = {each.server: each for each in copies if each.image.track in archive.tracks}
     if (zxid := _bound_commits(archive, earlier)) is None:
         return ArchiveComparison(archive.name, "undecided")
     ends = [disk.find_last_transaction() for disk in disks.values() if _is_complete(disk)]

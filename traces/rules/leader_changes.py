@@ -157,7 +157,10 @@ class LeaderChanges(Rule):
         if history is None or not is_bounded:
             return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
         compared = self.context.get_compared_epochs(FIRST_GUARANTEE)
-        if not any(each.start <= epoch.number for each in compared):
+        has_commit = any(each.start <= epoch.number for each in compared) or (
+            is_witnessed and not is_traced and history.zxid and self.context.get_check_count(FIRST_GUARANTEE)
+        )
+        if not has_commit:
             return ChangeVerdict("undecided", UncheckedReason.NO_COMPARISON)
         return ChangeVerdict("holds")
 

@@ -81,7 +81,9 @@ class Observations(Rule):
         # The learner, the epoch and a possible zxid of each TRUNC or SNAP by which a leader removes its own proposals.
         self._rejoins: set[tuple[int, int, int]] = set()
         self._last_votes: dict[int, int] = {}  # by server
-        self._highest_votes: dict[tuple[int, int], int] = {}  # by server and epoch of the zxid
+        self._highest_votes: dict[
+            tuple[int, int], tuple[int, int]
+        ] = {}  # by server and epoch: zxid and process
         # The server and zxid of each snapshot that may precede service, and so have uncommitted transactions.
         self.unserved_snapshots: set[tuple[int, int]] = set()
         self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction
@@ -111,7 +113,9 @@ class Observations(Rule):
             self._last_votes[sid] = int(event.zxid)
             self.unserved_snapshots.add((sid, int(event.zxid)))  # a new leader writes one of its whole log
             vote = sid, get_epoch(event.zxid)
-            self._highest_votes[vote] = max(int(event.zxid), self._highest_votes.get(vote, 0))
+            self._highest_votes[vote] = max(
+                (int(event.zxid), self._processes[sid]), self._highest_votes.get(vote, (0, 0))
+            )
             key = sid, self._processes[sid], self.context.histories.get(sid).disk.epoch, Proof.RECEIVED, True
             if key in self._latest and self._latest[key].zxid > event.zxid:
                 del self._latest[key]
@@ -205,9 +209,12 @@ class Observations(Rule):
             ]
             for zxid, entry in (*entries, *disk.list_snapshots()):
                 epoch = get_epoch(zxid)
-                # A server leaves an epoch with a vote. Records beyond it were copied from another server's disk.
+                # A server leaves an epoch with a vote. Records beyond it were copied from another server's disk, if
+                # it has stopped since.
+                vote, process = self._highest_votes.get((sid, epoch), (inf, 0))
                 is_copied = (
-                    zxid > self._highest_votes.get((sid, epoch), inf)
+                    zxid > vote
+                    and (process < self._processes[sid] or not history.is_serving)
                     and history.disk.epoch > epoch
                     and not history.may_have_log_gap
                 )

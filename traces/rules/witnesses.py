@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
     Activated,
+    Alarm,
     ElectionBegan,
     FirstProposal,
     Left,
@@ -66,6 +67,7 @@ class Witnesses(Rule):
             Left: self._on_left,
             ElectionBegan: self._on_election_began,
             Notified: self._on_notified,
+            Alarm: self._on_alarm,
             Started: self._on_started,
             Missing: self._on_missing,
         }
@@ -105,6 +107,10 @@ class Witnesses(Rule):
         is_own = event.sender == event.server == event.leader and event.state == "looking"
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
             last.epoch = int(event.epoch)
+
+    def _on_alarm(self, event: Alarm) -> None:
+        """After the admin command ``restore``, a server votes with a database that it no longer writes."""
+        self._get_last(event).has_ended |= event.what == "database restored"
 
     def _on_started(self, event: Started) -> None:
         last = self._get_last(event)

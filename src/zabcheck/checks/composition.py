@@ -222,8 +222,8 @@ def _report_election(zab_query: Query, election: CheckResult) -> CheckResult:
         properties=AliasedDict(zab_query.model.glossary, {**election.properties, **undecided}),
         chosen=zab_query.chosen,
         subject=zab_query.subject,
-        remarks=(*election.remarks, *zab_query.remarks),
     )
+    result = append_remarks(result, *zab_query.remarks, *zab_query.gap_remarks)
     if election.verdict == "violated":
         return result
     scope = zab_query.varied_scope

@@ -93,8 +93,9 @@ def prepare_restart_query(
     inputs = {"recording": files["recording"]} | {
         name: ",".join(map(str, v)) for name, v in lists.items() if v
     }
+    gaps = tuple(map(str, recording.list_unmodeled_settings(ensemble.reader.histories)))
     return RestartQuery(
-        **vars(replace(query, files=files, given=frozenset(bounds))),
+        **vars(replace(query, files=files, given=frozenset(bounds), not_covered=gaps)),
         ensemble=ensemble,
         problem=problem,
         inputs=inputs,
@@ -187,7 +188,8 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         restart = summarize_search(query.problem, query.scope, search)
     else:
         search = build_empty_result(query.model.name, query.options, engine, StopReason(StopCause.OTHER), 0.0)
-        search = replace(search, chosen=query.chosen, subject=query.subject, remarks=query.remarks)
+        search = replace(search, chosen=query.chosen, subject=query.subject)
+        search = append_remarks(search, *query.remarks, *query.gap_remarks)
 
     def search_changed(problem: RestartProblem, as_given: RestartResult = restart) -> RestartResult:
         """Search other disks within the same bounds and limits."""
@@ -217,7 +219,10 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     remarks = (Remark(RemarkKind.ASSUMPTION, f"the check assumes that {text}", text) for text in assumptions)
     search = append_remarks(search, describe_plan(plan), *remarks)
     return RestartCheck(
-        **vars(replace(search, scope=scope, assumptions=assumptions)), restart=restart, plan=plan
+        **vars(replace(search, scope=scope, assumptions=assumptions)),
+        restart=restart,
+        plan=plan,
+        unmodeled_settings=query.not_covered,
     )
 
 

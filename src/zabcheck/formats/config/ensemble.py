@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
+    from zabcheck.model.zookeeper.catalog.unmodeled_settings import UnmodeledSetting
 
 
 @dataclass(frozen=True)
@@ -50,6 +51,9 @@ class EnsembleConfig:
     has_oracle: bool = False
     # ``localSessionsUpgradingEnabled``; ``None`` for a dynamic file that is read without its zoo.cfg.
     upgrades_sessions: bool | None = None
+    # Whether ``reconfigEnabled`` is set.
+    allows_reconfig: bool = False
+    unmodeled_settings: tuple[UnmodeledSetting, ...] = ()
 
     def find_server(self, sid: int) -> QuorumServer | None:
         """Return the voter or observer with this id, if there is one."""
