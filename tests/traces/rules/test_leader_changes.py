@@ -10,6 +10,8 @@ import pytest
 from tests.traces.scripted_logs import ONE, TWO, serve
 from zabcheck import Limits, Options, UsageError, check, validate
 from zabcheck.cli.main import main
+from zabcheck.model.properties import GUARANTEE_LABELS
+from zabcheck.model.zookeeper.catalog.unmodeled_settings import UNMODELED_SETTINGS
 from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import ProblemKind
@@ -272,3 +274,11 @@ def test_a_check_without_reconfigurations_says_if_the_file_enables_them(reconfig
     scope = {"quorum": config, "reconfigurations": reconfigurations}
     result = check("zookeeper", scope, Options(limits=Limits(states=10)))
     assert any("reconfigurations, which" in remark for remark in result.remarks) == (not reconfigurations)
+
+
+def test_the_manual_lists_every_setting():
+    manual = (Path(__file__).parents[3] / "docs/reference/recordings.md").read_text()
+    for setting in UNMODELED_SETTINGS:
+        guarantee = f"`{GUARANTEE_LABELS[setting.guarantee]}`" if setting.guarantee else "Neither"
+        row = f"| `{str(setting).partition(',')[0]}` | {guarantee} | {setting.effect} |"
+        assert row.lower() in manual.lower()
