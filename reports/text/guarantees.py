@@ -8,6 +8,7 @@ from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, GUARANTEES, SECOND_GUARANTEE, UncheckedReason
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -75,6 +76,8 @@ def describe_change(change: LeaderChange, name: str) -> str:
         if change.is_full_restart:
             return f"all servers restarted before epoch {change.epoch}"
         return f"no log shows whether a proposal that epoch {change.epoch} omits was committed"
+    if verdict.reason is UncheckedReason.UNLOGGED_ELECTION and change.time:
+        return f"the logs have too few votes of servers that ran until epoch {change.epoch} without a restart"
     return TEXT_BY_REASON[verdict.reason].format(
         missing=join_with_and(_list_missing_files(verdict.missing)),
         subject="commit" if name == FIRST_GUARANTEE else "transaction",
@@ -91,7 +94,7 @@ def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
         yield str(change.epoch), "" if change.leader is None else str(change.leader), change.time, *verdicts
 
 
-def describe_archive(archive: ArchiveComparison) -> str:
+def describe_archive(outcome: Outcome, archive: ArchiveComparison) -> str:
     """Say whether the commits in an earlier archive have survived."""
     if archive.zxid is None:
         return f"undecided: {archive.name} has too few complete disks to show what was committed"
@@ -99,9 +102,14 @@ def describe_archive(archive: ArchiveComparison) -> str:
     if archive.verdict == "survived":
         return f"everything that was {subject} has survived"
     if archive.verdict == "lost":
-        return f"not everything that was {subject} has survived"
-    reason = f"no file shows how epoch {archive.unlinked_epoch} began" if archive.unlinked_epoch else ""
-    return f"undecided whether everything that was {subject} has survived{f': {reason}' * bool(reason)}"
+        return f"the later disks do not continue all that was {subject}"
+    if outcome.status is not Status.HEALTHY:
+        reason = "see the other problems"
+    elif archive.unlinked_epoch:
+        reason = f"no file shows how epoch {archive.unlinked_epoch} began"
+    else:
+        reason = "the later archive lacks the transaction logs since then"
+    return f"undecided whether everything that was {subject} has survived: {reason}"
 
 
 def _list_missing_files(missing: MissingEvidence) -> Iterator[str]:

@@ -16,7 +16,7 @@ from zabcheck.traces.results.guarantees import (
     UncheckedGuarantee,
     UncheckedReason,
 )
-from zabcheck.traces.results.status import POSSIBLE_LOSSES, SAFETY_DOUBTS, Status
+from zabcheck.traces.results.status import POSSIBLE_LOSSES, SAFETY_DOUBTS, Problem, ProblemKind, Status
 from zabcheck.traces.rules.disks.disk_consistency import SAME_ZXID, TOTAL_ORDER
 from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY, ONE_LEADER_PER_EPOCH
 
@@ -28,6 +28,11 @@ if TYPE_CHECKING:
 
 # A violation of one of these may have lost a commit, even if no comparison shows that.
 IMPLY_LOSS = (ACK_DURABILITY, ONE_LEADER_PER_EPOCH, SAME_ZXID, TOTAL_ORDER)
+# A suspected loss leaves no witness of its own change. These doubts can concern a change that has one.
+_UNPLACED_DOUBTS = {*SAFETY_DOUBTS}.difference(POSSIBLE_LOSSES) | {
+    ProblemKind.BEHIND_ARCHIVE,
+    ProblemKind.RESTORED_IN_MEMORY,
+}
 _VERDICT_ORDER = ("violated", "holds", "undecided")
 
 
@@ -37,6 +42,7 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
     A guarantee with a finding keeps its verdict. Otherwise it holds if it holds at some leader change, no loss is
     suspected, and it is not undecided at a full restart, where a restore of all servers would leave no sign.
     """
+    outcome = _add_archive_loss(outcome)
     harmed = [name for name in GUARANTEES if _may_be_violated(name, outcome)]
     changes = tuple(_withdraw(change, harmed) for change in outcome.leader_changes or ())
     is_suspect = any(problem.kind in POSSIBLE_LOSSES for problem in outcome.problems)
@@ -55,10 +61,7 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
                 missing = unchecked[-1].missing
         properties.append(replace(result, verdict=verdict, missing=missing))
     archive = outcome.earlier_archive
-    reused = (each.zxid for each in outcome.findings if each.property == SAME_ZXID and not each.doubt_reason)
-    if archive and archive.zxid and any(zxid and zxid <= archive.zxid for zxid in reused):
-        archive = replace(archive, verdict="lost")
-    elif archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
+    if archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
         archive = replace(archive, verdict="undecided")
     return replace(
         outcome,
@@ -70,6 +73,17 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
     )
 
 
+def _add_archive_loss(outcome: Outcome) -> Outcome:
+    """Return the outcome with its problem if the earlier archive is lost, as it is if one of its zxids was reused."""
+    if (archive := outcome.earlier_archive) is None or archive.zxid is None:
+        return outcome
+    reused = (each.zxid for each in outcome.findings if each.property == SAME_ZXID and not each.doubt_reason)
+    if archive.verdict != "lost" and not any(zxid and zxid <= archive.zxid for zxid in reused):
+        return outcome
+    outcome = replace(outcome, earlier_archive=replace(archive, verdict="lost"))
+    return outcome.add_problems(Problem(ProblemKind.BEHIND_ARCHIVE))
+
+
 def _may_be_violated(name: str, outcome: Outcome) -> bool:
     """Return whether some harm may belong to any leader change.
 
@@ -79,7 +93,7 @@ def _may_be_violated(name: str, outcome: Outcome) -> bool:
     properties = (*GUARANTEES, *IMPLY_LOSS) if name == FIRST_GUARANTEE else GUARANTEES
     return (
         outcome.status in (Status.DATA_LOSS, Status.DIVERGED)
-        or any(each.kind in SAFETY_DOUBTS and each.kind not in POSSIBLE_LOSSES for each in outcome.problems)
+        or any(each.kind in _UNPLACED_DOUBTS for each in outcome.problems)
         or any(
             each.property in properties or each.kind is FindingKind.WRONG_SYNC_DECISION
             for each in outcome.findings

@@ -20,7 +20,13 @@ def may_precede(older: Disk, newer: Disk) -> bool:
     The older disk must have each znode of the newer that was created by its last zxid, and there must be one.
     """
     own, surviving = _list_creations(older, newer)
-    return surviving <= own and bool(surviving or not own) and not list_missed_writes(older, newer)
+    return bool(surviving or not own) and not has_other_history(older, newer)
+
+
+def has_other_history(older: Disk, newer: Disk) -> bool:
+    """Return whether the trees show that the newer disk does not continue the older one."""
+    own, surviving = _list_creations(older, newer)
+    return not surviving <= own or bool(list_missed_writes(older, newer))
 
 
 def have_same_beginning(older: Disk, newer: Disk) -> bool:

@@ -148,8 +148,8 @@ def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
     if len({folder.rpartition("/")[2] for folder in folders}) < len(folders):
         raise UsageError(
             f"'{folders[0]}' and '{folders[1]}' both belong to server {sid}, so the input contains several recordings",
-            hint="pass the directory of one recording, or one directory per recording with --each; two archives of "
-            "one ensemble are compared if each has a dated probe",
+            hint="pass the directory of one recording, or one directory per recording with --each; to compare "
+            "archives of one ensemble, pass exactly two, each with dated probes of its servers",
         )
 
 

@@ -1,6 +1,6 @@
-"""Tells the earlier archives of an ensemble from the last one, by the times of their probes.
+"""Tells the earlier of two archives of an ensemble from the later one, by the times of their probes.
 
-An earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state.
+The earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state.
 """
 
 from __future__ import annotations
@@ -57,21 +57,23 @@ class Archive:
         return {sid: each.files for sid, each in layouts.items() if each.files and not each.unread}
 
 
-def split_archives(names: Sequence[str], sources: Sequence[Source]) -> tuple[list[Source], list[Archive]]:
-    """Return the files outside earlier archives, and those archives, the oldest first."""
+def split_archives(
+    names: Sequence[str], sources: Sequence[Source]
+) -> tuple[Sequence[Source], Archive | None]:
+    """Return the files outside the earlier archive, and that archive, if the input has exactly two of one ensemble."""
     roots = {get_dirname(each.name) for each in sources if each.basename.startswith(ARCHIVE_MARKER)}
-    inputs = (name.rstrip("/") for name in names)
-    myids = [each.name for each in sources if each.basename == MYID]
+    probed = {get_dirname(each.name) for each in sources if REPORT_COMMAND_PATTERN.search(each.basename)}
     roots |= {
         name
-        for name in inputs
+        for name in (name.rstrip("/") for name in names)
         if not any(_is_inside(f"{root}/", name) for root in roots)
-        and sum(_is_inside(path, name) for path in myids) > 1
+        and sum(_is_inside(folder, name) for folder in probed) > 1
     }
-    archives = {root: _read_archive(root, sources) for root in sorted(roots) if len(roots) > 1}
-    earlier = [root for root, each in archives.items() if any(map(each.precedes, archives.values()))]
-    later = [each for each in sources if not any(_is_inside(each.name, root) for root in earlier)]
-    return later, sorted((archives[root] for root in earlier), key=lambda each: each.time or 0)
+    archives = {root: _read_archive(root, sources) for root in sorted(roots) if len(roots) == 2}
+    for root, archive in archives.items():
+        if any(map(archive.precedes, archives.values())):
+            return [each for each in sources if not _is_inside(each.name, root)], archive
+    return sources, None
 
 
 def _is_inside(path: str, folder: str) -> bool:

@@ -10,12 +10,13 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.zxids import get_counter
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
 from zabcheck.traces.ingest.owners import get_basename
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
 from zabcheck.traces.results.inventory import EarlierArchive, ServerInventory
+from zabcheck.traces.results.server_reports import ServerMode
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -70,12 +71,15 @@ def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
     if (archive := recording.earlier_archive) is None:
         return None
     folders = {folder for own in archive.files.disks.values() for folder in own}
-    probed = (report.zxid or 0 for _, report in list_served_zxids(archive.files.server_reports))
+    probes = [report for _, report in list_served_zxids(archive.files.server_reports)]
     return EarlierArchive(
         recording.redact_file_path(archive.name),
         archive.find_members(),
         frozenset(track for _, track, folder, _ in recording.list_images() if folder in folders),
-        max(filter(get_counter, probed), default=0),
+        max(filter(get_counter, (each.zxid or 0 for each in probes)), default=0),
+        frozenset(
+            (get_epoch(each.zxid or 0), each.server) for each in probes if each.mode is ServerMode.LEADER
+        ),
     )
 
 

@@ -137,7 +137,7 @@ class OpenRecording:
     # From the headers of all event files.
     stored_tree_faults: frozenset[TreeFault] = frozenset()
     has_unfinished_copy: bool = False  # see `name_unfinished`
-    earlier_archive: Archive | None = None  # the last of them
+    earlier_archive: Archive | None = None
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -367,9 +367,9 @@ def open_recording(
     if unfinished := {each for each in sources if UNFINISHED_PATTERN.search(each.name)}:
         sources = [each for each in sources if each not in unfinished]
         notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
-    sources, archives = split_archives(names, sources)
+    latest, archive = split_archives(names, sources)
     read_disks: list[set[int]] = []
-    files = discover_files(list(check_and_drop_markers(sources, notes, read_disks)), read_errors, folders)
+    files = discover_files(list(check_and_drop_markers(latest, notes, read_disks)), read_errors, folders)
     if files.is_empty and not (allow_jepsen and files.jepsen_histories):
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
@@ -427,7 +427,7 @@ def open_recording(
     selection = select_sources(files)
     notes += selection.notes
     layouts = find_layouts(files, sorted({*files.disks, *only_myid}), read_errors)
-    for archive in archives:
+    if archive:
         layouts = add_copies(files, layouts, archive)
         read_errors += archive.read_errors
     notes += (
@@ -453,7 +453,7 @@ def open_recording(
         may_lack_files=may_lack_files,
         layouts=layouts,
         has_unfinished_copy=bool(unfinished),
-        earlier_archive=archives[-1] if archives else None,
+        earlier_archive=archive,
         is_config_given=configuration is not None,
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},

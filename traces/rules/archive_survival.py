@@ -32,7 +32,16 @@ def compare_archive(
     if (zxid := _bound_commits(archive, earlier)) is None:
         return ArchiveComparison(archive.name, "undecided")
     ends = [disk.find_last_transaction() for disk in disks.values() if _is_complete(disk)]
-    if order.find_omitting(zxid, 0) or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid):
+    # An epoch has one leader, so another one has established it again, on restored or empty disks.
+    leaders = {
+        (each.epoch, each.leader) for _, each in order.list_initial_histories() if each.leader is not None
+    }
+    is_reused = any(epoch == own and sid != other for epoch, sid in archive.leaders for own, other in leaders)
+    if (
+        is_reused
+        or order.find_omitting(zxid, 0)
+        or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid)
+    ):
         return ArchiveComparison(archive.name, "lost", zxid)
     epoch, histories = last_epoch, order.find_histories(zxid)
     while epoch > get_epoch(zxid):

@@ -191,6 +191,33 @@ def test_survival_needs_the_disks_of_both_archives(recordings, removed, tmp_path
     assert validate([folder / "before", folder / "after"]).earlier_archive.verdict == "undecided"
 
 
+@pytest.mark.parametrize(
+    ("name", "status", "verdict"),
+    [
+        ("rolled-back", "inconclusive", "lost"),  # by the admin command `restore`, while the logs continue
+        ("restored-in-memory", "inconclusive", "undecided"),  # the same, before any server has saved it
+        ("empty-snapshots", "inconclusive", "lost"),  # two servers got a snapshot.0, without digests
+        ("second-leader", "inconclusive", "lost"),  # after a wipe, another server led the same epoch
+        ("wiped-and-purged", "inconclusive", "lost"),  # no record of the first history has a counterpart
+        ("purged", "healthy", "undecided"),
+        ("stopped", "outage", "survived"),
+    ],
+)
+def test_survival_needs_the_trees_too(recordings, name, status, verdict, capsys):
+    inputs = [str(recordings / name / each) for each in ("before", "after")]
+    outcome = validate(inputs)
+    assert (outcome.status, outcome.earlier_archive.verdict) == (status, verdict)
+    if status == "inconclusive":
+        assert "holds" not in {*list_verdicts(outcome).values(), *list_verdicts(outcome, "P2").values()}
+    main(["validate", *inputs])
+    assert "Archive:" in capsys.readouterr().out
+
+
+def test_three_archives_are_an_error(recordings):
+    with pytest.raises(UsageError, match="several recordings"):
+        validate([recordings / "purged/before", recordings / "purged/after", recordings / "stopped/before"])
+
+
 def test_archives_of_two_ensembles_are_not_compared(recordings):
     with pytest.raises(UsageError, match="several recordings"):
         validate([recordings / "full-restart/before", recordings / "wiped/after"])

@@ -1,0 +1,54 @@
+"""Compares the trees of two archives. The logs can continue although the snapshots were replaced."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.traces.disks.account import DiskReader
+from zabcheck.traces.disks.replicas import compare_replicas
+from zabcheck.traces.disks.unlinked import has_other_history
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.ingest.earlier_archives import Archive
+    from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.results.replicas import PathDifference
+
+
+def is_tree_continued(
+    recording: OpenRecording, histories: Mapping[int, ServerHistory], archive: Archive, zxid: int
+) -> bool | None:
+    """Return whether the newest disk has the tree that follows from the archive, or ``None`` if that is unknown.
+
+    The archive's commits end at ``zxid``.
+    """
+    with suppress(UnreadableError):  # the rules report damage
+        reader = DiskReader(recording, histories)
+        later = [disk for disk in reader.read_all().values() if disk.snapshot]
+        earlier = [reader.read(sid, files, is_changed=True) for sid, files in archive.find_disks().items()]
+        earlier = [disk for disk in earlier if disk.snapshot and not disk.recovery.lacks_transactions]
+        if not (later and earlier):
+            return None
+        newest = max(later, key=lambda disk: (disk.is_sound, disk.current_epoch, disk.last_zxid))
+        # A negative id is that of a copy.
+        trees = compare_replicas(
+            {newest.server: newest.files} | {-1 - each.server: each.files for each in earlier}
+        )
+        compared = {each.server for each in trees.replicas}
+        if newest.server in compared and len(compared) > 1:
+            return not any(_is_lost(each, newest.server) for each in trees.differences)
+        committed = (disk for disk in earlier if disk.snapshot_end <= disk.covered_or_logged_zxid <= zxid)
+        older = max(committed, key=lambda disk: disk.last_zxid, default=None)
+        if older and newest.is_sound and has_other_history(older, newest):
+            return False
+    return None
+
+
+def _is_lost(difference: PathDifference, server: int) -> bool:
+    """Return whether the server lacks a znode of some earlier tree, or has it as none of them does."""
+    is_changed = bool(difference.missing_on or {*difference.fields} - {"cversion", "pzxid"})
+    return server in difference.missing_on or (is_changed and (server,) in difference.groups)
