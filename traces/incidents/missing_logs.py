@@ -3,7 +3,8 @@
 They started from their snapshots, so the next epoch may lack later commits, and no file shows those. A quorum has
 logged each commit, and a purge keeps all logs since the oldest snapshot. So logs are missing if a snapshot precedes
 every server's first log, although a quorum keeps an older one. Replacing each disk of an idle ensemble in turn looks
-the same, unless the text logs show the SNAPs.
+the same, unless the text logs show the SNAPs. If a minority has kept its logs, the files of each other server must show
+the loss by themselves.
 """
 
 from __future__ import annotations
@@ -32,6 +33,8 @@ def find_epoch_without_logs(
         for sid, disk in disks.items()
         if disk.snapshot_zxids and (disk.directory.logs or _serves_without_log(histories.get(sid)))
     }
+    if members.is_quorum(frozenset(several := [sid for sid, disk in disks.items() if _has_lost_logs(disk)])):
+        return tuple(sorted(several))
     if all(sid in histories and histories[sid].disk.received_zxid for sid in oldest):
         return ()
     for zxid in sorted({zxid for disk in disks.values() for zxid in disk.snapshot_zxids}):
@@ -40,6 +43,13 @@ def find_epoch_without_logs(
         if get_counter(zxid) and members.is_quorum(older):
             return tuple(sorted(older))
     return ()
+
+
+def _has_lost_logs(disk: DiskHistory) -> bool:
+    """Return whether several snapshots precede the disk's own first log, which begins an epoch. A SNAP leaves one."""
+    first = disk.directory.logs[0].zxid if disk.directory.logs else 0
+    unlogged = [zxid for zxid in disk.snapshot_zxids if 0 < zxid < first]
+    return get_counter(first) == 1 and len(unlogged) > 1 and any(map(get_counter, unlogged))
 
 
 def _serves_without_log(history: ServerHistory | None) -> bool:
