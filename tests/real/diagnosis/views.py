@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
+    from tests.real.diagnosis.cluster import Server
     from tests.real.diagnosis.truth import Observation, ServerObservation
 
 RECORD_START = re.compile(rb"^\d{4}-\d\d-\d\d \S+ \[myid:\d*\] - (\w+)", re.MULTILINE)
@@ -121,6 +122,11 @@ def cut_logs(folder: Path, first_offsets: Mapping[str, int], *, is_split: bool) 
         for file, part in (rotate(records, None) if is_split else {LOG_NAME: records}).items():
             if part or file == LOG_NAME:
                 log.with_name(file).write_bytes(b"".join(record.text for record in part))
+
+
+def cut_to_last_start(home: Path, server: Server) -> None:
+    """Leave the copy of a server's log as ``zkServer.sh`` would."""
+    cut_logs(home.parent, {home.name: max(server.start_offsets, default=0)}, is_split=False)
 
 
 def write_view(recording: Path, observation: Observation, view: View, target: Path) -> list[Evidence]:

@@ -24,6 +24,7 @@ from tests.real.diagnosis.observe import save_observation
 from tests.real.diagnosis.random_operator.run import name_transaction
 from tests.real.diagnosis.scenario import Scenario
 from tests.real.diagnosis.truth import OBSERVATION_NAME
+from tests.real.diagnosis.views import cut_to_last_start
 from tests.real.diagnosis.writes import Mix
 from tests.real.jars import draw_release
 from tests.real.plans import damage
@@ -171,6 +172,8 @@ def main(job: Job) -> None:
     has_probes = rng.random() < 0.7
     for server in supplied:
         home = shutil.copytree(server.home, job.target / SERVERS_NAME / server.home.name)
+        if job.plan.seed % 2:
+            cut_to_last_start(home, server)
         if has_probes:
             (home / "srvr.txt").write_text(server.probe().format())
     stopped = StoppedSet(

@@ -17,6 +17,7 @@ from tests.real.diagnosis.random_operator.plan import Kind
 from tests.real.diagnosis.random_operator.run import Runner
 from tests.real.diagnosis.random_operator.truth import EVIDENCE_NAME
 from tests.real.diagnosis.truth import OBSERVATION_NAME
+from tests.real.diagnosis.views import cut_to_last_start
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -67,6 +68,8 @@ class OutageRunner(Runner):
                 raise HarnessError(f"{path} was acknowledged as {zxid:#x}, but no log showed it so")
         for sid in self.plan.final_members:
             self.copy_evidence(self.servers[sid], evidence / f"s{sid}")
+            if self.plan.seed % 2:
+                cut_to_last_start(evidence / f"s{sid}", self.servers[sid])
         epochs = [epoch for epoch in self.list_epochs() if epoch.state is not None]
         znodes = {
             path: Znode(

@@ -229,7 +229,8 @@ class Runner:
         )
 
     def finish(self, evidence: Path) -> Run:
-        """End the writes, and copy the files while all servers are frozen, so that the copy spans no election."""
+        """Fail over, end the writes, and copy the files while all servers are frozen, so that no election follows."""
+        self.fail_over()
         self.settle(FINAL_PATIENCE)
         for client in self.clients.values():
             client.is_writing = False
@@ -296,7 +297,6 @@ class Runner:
                 client.start()
             for index, action in enumerate(self.plan.actions):
                 self.perform(index, action)
-            self.fail_over()
             return self.finish(evidence)
         finally:
             self.cluster.kill_all()
