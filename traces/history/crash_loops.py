@@ -120,7 +120,7 @@ def _get_run(periods: Sequence[Period], start: int, end: int) -> list[Period]:
 
 
 def _measure_progress(run: Sequence[Period]) -> int:
-    return max((PROGRESS.index(period.state) for period in run), default=0)
+    return max((PROGRESS.index(period.state) for period in run if period.state in PROGRESS), default=0)
 
 
 def _measure_seconds(run: Sequence[Period], end: float | None) -> float:

@@ -123,7 +123,8 @@ def update_disk(disk: DiskState, event: Base) -> DiskState:
             stored = int(disk.sync.zxid) if disk.sync and disk.sync.mode == "snap" else 0
             disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, disk.epoch), is_logging=True)
             disk = replace(disk, synced_zxid=max(disk.synced_zxid, stored))
-            disk = replace(disk, received_zxid=stored or disk.received_zxid)
+            # A reconfiguration can make a follower the leader without another election.
+            disk = replace(disk, received_zxid=stored or disk.received_zxid, election_zxid=None)
         case SnapshotTaken() if event.zxid == disk.election_zxid and not (disk.sync or disk.is_logging):
             disk = replace(disk, rewritten_zxid=int(event.zxid))
         case Alarm(what="invalid snapshot"):

@@ -309,3 +309,13 @@ def test_the_manual_lists_every_setting():
         guarantee = f"`{GUARANTEE_LABELS[setting.guarantee]}`" if setting.guarantee else "Neither"
         row = f"| `{str(setting).partition(',')[0]}` | {guarantee} | {setting.effect} |"
         assert row.lower() in manual.lower()
+
+
+def test_a_leader_that_a_reconfiguration_designates_does_not_start_from_its_old_vote(recordings):
+    """Five voters were reduced to server 3, which had last voted with an empty disk. Others lost their logs later."""
+    outcome = validate(recordings / "designated-leader")
+    assert (outcome.status, outcome.findings) == ("healthy", ())
+
+
+def test_a_log_may_begin_within_a_crash_loop(recordings):
+    assert validate(recordings / "begins-in-crash-loop").incident.leader == 3
