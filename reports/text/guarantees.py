@@ -58,7 +58,7 @@ def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: b
     same = [each for each in others if each.verdicts[name].reason is unchecked.reason]
     last = max(reversed(same), key=lambda each: each.is_full_restart, default=None)
     reason = describe_change(last, name) if last else TEXT_BY_REASON[unchecked.reason]
-    if last and last.is_full_restart and name == FIRST_GUARANTEE and not outcome.earlier_archive:
+    if last and last.is_full_restart and _lacks_only_commits(last, name) and not outcome.earlier_archive:
         reason += "; add an archive from before"
     return f"undecided{f' at {len(others)} of {total}' * bool(held and others)} ({reason})"
 
@@ -72,7 +72,7 @@ def describe_change(change: LeaderChange, name: str) -> str:
     verdict = change.verdicts[name]
     if verdict.reason is None:
         return verdict.verdict
-    if verdict.missing.epochs and not any(verdict.missing._replace(epochs=())):
+    if _lacks_only_commits(change, name):
         if change.is_full_restart:
             return f"all servers restarted before epoch {change.epoch}"
         return f"no log shows whether a proposal that epoch {change.epoch} omits was committed"
@@ -82,6 +82,11 @@ def describe_change(change: LeaderChange, name: str) -> str:
         missing=join_with_and(_list_missing_files(verdict.missing)),
         subject="commit" if name == FIRST_GUARANTEE else "transaction",
     )
+
+
+def _lacks_only_commits(change: LeaderChange, name: str) -> bool:
+    missing = change.verdicts[name].missing
+    return bool(missing.epochs) and not (missing.server_logs or missing.transaction_logs)
 
 
 def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
