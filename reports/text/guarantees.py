@@ -51,20 +51,25 @@ def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: b
     if result.verdict == "holds":
         since = held[0].time or f"epoch {held[0].epoch}"
         text = f"holds at {f'{len(held)} of ' * bool(others)}{total}, since {since}"
-        return text if is_brief or not others else f"{text}; {_describe_obstacle(others[-1], name)}"
+        if is_brief or not others:
+            return text
+        return f"{text}; undecided at epoch {others[-1].epoch} ({describe_change(others[-1], name)})"
+    state = (
+        f"undecided{f' at {len(others)} of {total}' * bool(held and others)}" if changes else "not checked"
+    )
+    return f"{state} ({reason})" if (reason := _describe_reason(outcome, name)) else state
+
+
+def _describe_reason(outcome: Outcome, name: str) -> str:
+    """Return why a guarantee is not decidable, from the last leader change that has the reason, if there is one."""
     unchecked = next((each for each in outcome.unchecked_guarantees if each.property == name), None)
-    if not changes or unchecked is None:
-        return "not checked" + " (no leader change)" * (unchecked is not None)
-    same = [each for each in others if each.verdicts[name].reason is unchecked.reason]
-    last = max(reversed(same), key=lambda each: each.is_full_restart, default=None)
-    reason = describe_change(last, name) if last else TEXT_BY_REASON[unchecked.reason]
-    if last and last.is_full_restart and _lacks_only_commits(last, name) and not outcome.earlier_archive:
-        reason += "; add an archive from before"
-    return f"undecided{f' at {len(others)} of {total}' * bool(held and others)} ({reason})"
-
-
-def _describe_obstacle(change: LeaderChange, name: str) -> str:
-    return f"undecided at epoch {change.epoch} ({describe_change(change, name)})"
+    if unchecked is None:
+        return ""
+    same = [each for each in outcome.leader_changes or () if each.verdicts[name].reason is unchecked.reason]
+    if (last := max(reversed(same), key=lambda each: each.is_full_restart, default=None)) is None:
+        return TEXT_BY_REASON[unchecked.reason]
+    needs_archive = last.is_full_restart and _lacks_only_commits(last, name) and not outcome.earlier_archive
+    return describe_change(last, name) + "; add an archive from before" * needs_archive
 
 
 def describe_change(change: LeaderChange, name: str) -> str:
@@ -126,6 +131,6 @@ def _list_missing_files(missing: MissingEvidence) -> Iterator[str]:
 
 def describe_unchecked(outcome: Outcome, result: PropertyOutcome) -> str:
     """Explain why a property is undecided. The input may have the right kind of evidence, but no case to check."""
-    if any(each.property == result.property.name for each in outcome.unchecked_guarantees):
-        return describe_guarantee(outcome, result).removeprefix("not checked ").removeprefix("undecided ")
-    return f"no case to check (uses {result.property.needs})"
+    return (
+        _describe_reason(outcome, result.property.name) or f"no case to check (uses {result.property.needs})"
+    )

@@ -51,11 +51,12 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
         name, verdict, missing = result.property.name, result.verdict, result.missing
         if name in GUARANTEES and verdict in ("holds", "not decidable"):
             undecided = [each for each in changes if each.verdicts[name].verdict != "holds"]
-            restarts = [each for each in undecided if each.is_full_restart]
-            obstacles = [each.verdicts[name] for each in (restarts if undecided != [*changes] else changes)]
-            verdict = (
-                "not decidable" if obstacles or is_suspect or not (changes and result.checked) else "holds"
-            )
+            holds_somewhere = len(undecided) < len(changes)
+            obstacles = [
+                each.verdicts[name] for each in undecided if each.is_full_restart or not holds_somewhere
+            ]
+            holds = holds_somewhere and result.checked and not (obstacles or is_suspect)
+            verdict = "holds" if holds else "not decidable"
             if verdict != "holds" and outcome.leader_changes is not None:
                 unchecked.append(_explain(name, obstacles, has_changes=bool(changes)))
                 missing = unchecked[-1].missing

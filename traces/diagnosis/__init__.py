@@ -3,7 +3,7 @@
 `shrink` minimizes the events of each finding. `happens_before` orders events across tracks, and `timeline` merges all
 tracks into one order. `lifecycle` follows the *subject* of a finding (a transaction or a lock) along that timeline,
 and `root_cause` selects the first faulty step. `copies` finds the files that still have a lost transaction, and
-`changed_paths` the znodes that it changed. `unchecked` says why a guarantee is undecided.
+`changed_paths` the znodes that it changed.
 `repair` and `resync` decide whether a server can be repaired or reset safely, and `recovery_plan` how to start a
 stopped ensemble. `explain` runs these steps, and then `advice`, which alone chooses the operator's action.
 

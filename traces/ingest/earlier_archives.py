@@ -6,10 +6,12 @@ The earlier archive supplies only copies of the disks, and probes. Its logs and 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import ARCHIVE_MARKER
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES, MYID
+from zabcheck.formats.streams.source import escape_unprintable
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.config_files import read_config_files, select_latest_ensembles
 from zabcheck.traces.ingest.discovery import CONFIG_FILE_PATTERN, discover_files
@@ -65,7 +67,7 @@ def split_archives(
     probed = {get_dirname(each.name) for each in sources if REPORT_COMMAND_PATTERN.search(each.basename)}
     roots |= {
         name
-        for name in (name.rstrip("/") for name in names)
+        for name in (escape_unprintable(str(Path(name))) for name in names)
         if not any(_is_inside(f"{root}/", name) for root in roots)
         and sum(_is_inside(folder, name) for folder in probed) > 1
     }

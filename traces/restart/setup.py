@@ -91,9 +91,10 @@ def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
         *files.myids.values(),
         *(str(PurePosixPath(each).parent) for folders in files.disks.values() for each in folders),
     }
-    for path in map(PurePosixPath, files.unrecognized):
+    for name in files.unrecognized:
+        path = PurePosixPath(name)
         if (
-            str(path) in files.renamed_data
+            name in files.renamed_data
             or RENAMED_PATTERN.search(path.name)
             or (ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes)))
         ):

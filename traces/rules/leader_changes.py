@@ -120,7 +120,7 @@ class LeaderChanges(Rule):
             placed[finding.property].update(found[:1] if zxid else ())
         return placed
 
-    def find_missing_files(self, guarantee: str) -> MissingEvidence:
+    def _find_missing_files(self, guarantee: str) -> MissingEvidence:
         """Return the files that every change needs. A commit or a kept proposal may appear in only one log or disk."""
         voters = set(self.members.for_zxid(UNSET).voters)
         # A rotated log may have no event. The disk then shows what its server keeps, but not what it committed.
@@ -131,7 +131,7 @@ class LeaderChanges(Rule):
         )
 
     def _weigh_comparisons(self, epoch: Epoch) -> ChangeVerdict:
-        if any(missing := self.find_missing_files(SECOND_GUARANTEE)):
+        if any(missing := self._find_missing_files(SECOND_GUARANTEE)):
             return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
         if any(epoch.number in each for each in self.context.get_compared_epochs(SECOND_GUARANTEE)):
             return ChangeVerdict("holds")
@@ -141,7 +141,7 @@ class LeaderChanges(Rule):
     def _weigh_commits(
         self, previous: Epoch, epoch: Epoch, history: InitialHistory | None, *, omits_proposal: bool
     ) -> ChangeVerdict:
-        missing = self.find_missing_files(FIRST_GUARANTEE)
+        missing = self._find_missing_files(FIRST_GUARANTEE)
         # Unlike a server's own trace, an INFO log does not show whether an omitted proposal was committed.
         is_traced = previous.number in self._with_proposals or bool(
             previous.activation and not is_from_text_log(previous.activation)

@@ -191,12 +191,13 @@ def test_records_after_a_wrong_checksum_leave_only_a_fallback(place, tmp_path):
     ],
     ids=["log", "snapshot", "cut snapshot"],
 )
-def test_a_file_that_may_have_later_data_is_no_pass(name, content, doubt, tmp_path):
+def test_a_file_that_may_have_later_data_is_no_pass(name, content, doubt, tmp_path, monkeypatch):
     folder = add_copy(write_ensemble(tmp_path / "r", [Server(ALL, 1)] * 3), 1, Server(SOME, 1))
     (folder / "s1" / name).parent.mkdir(exist_ok=True)
     (folder / "s1" / name).write_bytes(content)
-    result = check(folder)
-    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", [doubt])
+    monkeypatch.chdir(folder)
+    for result in map(check, (folder, ".")):
+        assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", [doubt])
 
 
 @pytest.mark.parametrize(

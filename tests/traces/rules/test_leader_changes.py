@@ -213,6 +213,11 @@ def test_survival_needs_the_trees_too(recordings, name, status, verdict, capsys)
     assert "Archive:" in capsys.readouterr().out
 
 
+def test_archives_may_be_named_by_any_path(recordings, monkeypatch):
+    monkeypatch.chdir(recordings / "full-restart")
+    assert validate(["./before/", "..//full-restart/after"]).earlier_archive.verdict == "survived"
+
+
 def test_three_archives_are_an_error(recordings):
     with pytest.raises(UsageError, match="several recordings"):
         validate([recordings / "purged/before", recordings / "purged/after", recordings / "stopped/before"])
