@@ -4,6 +4,7 @@ import argparse
 import io
 import json
 import re
+import shutil
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from unittest.mock import patch
@@ -53,6 +54,7 @@ RUNS = {
     "validate refused": "validate refused-client.log --config three.cfg",
     "validate unanswered": "validate no-answer.log --config three.cfg",
     "validate stalled": "validate stalled-promotion.tar.gz",
+    "validate archives": "validate leader-changes/full-restart/before leader-changes/full-restart/after",
     "validate history": "validate history.edn",
     "validate steps": "validate steps.jsonl --model lock_model.py",
     "validate rejected": "validate steps-rejected.jsonl --model lock_model.py",
@@ -134,6 +136,7 @@ def collect_flags():
 
 def collect_results():
     write_ensemble(Path("contested"), [Server(zxids(1, 1), 2), Server(), Server(zxids(1, 2), 1)])
+    shutil.unpack_archive(Path(__file__).parents[1] / "data/recordings/leader-changes.tar.xz")
     for label, command in RUNS.items():
         path = Path(f"{label.replace(' ', '-')}.json")
         status, _ = run(f"{command.replace('PORT', str(free_ports(3)[0]))} --json {path}")

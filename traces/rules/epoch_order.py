@@ -300,6 +300,10 @@ class EpochOrder(Rule):
         last = self._last_epochs.get(by)
         return last is not None and (last.numbering, last.number) > (epoch.numbering, epoch.number)
 
+    def find_last_joined(self, sid: int) -> int | None:
+        """Return the last epoch of which a log shows the server to be a member."""
+        return self._last_epochs[sid].number if sid in self._last_epochs else None
+
     def has_joined_since(self, sid: int, history: InitialHistory) -> bool:
         """Return whether a server joined the epoch that started with a history, or a later one."""
         if history.disks:

@@ -51,7 +51,7 @@ class LeaderChanges(Rule):
     ) -> None:
         super().__init__(context)
         self._epoch_rule, self._disk_rule, self._order = epoch_rule, disk_rule, order
-        self.witnesses = Witnesses(context, disk_rule)
+        self.witnesses = Witnesses(context, disk_rule, order)
         self._with_proposals: set[int] = set()  # the epochs whose leaders log each proposal
         self._with_replies: set[int] = set()  # the epochs that a client history covers
 

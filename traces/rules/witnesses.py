@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.epoch_order import EpochOrder
 
 
 @dataclass
@@ -51,9 +52,9 @@ class Service:
 class Witnesses(Rule):
     """Collects each server's services. Query it only after the last event."""
 
-    def __init__(self, context: ValidationContext, disk_rule: DiskConsistencyRule) -> None:
+    def __init__(self, context: ValidationContext, disk_rule: DiskConsistencyRule, order: EpochOrder) -> None:
         super().__init__(context)
-        self._disk_rule = disk_rule
+        self._disk_rule, self._order = disk_rule, order
         self._services: dict[int, list[Service]] = defaultdict(
             lambda: [Service(0, has_ended=True, has_gap=True)]
         )
@@ -126,8 +127,9 @@ class Witnesses(Rule):
         """Yield each server's last service before an epoch, and its next one."""
         disks = self._disk_rule.get_final_histories()
         for sid, services in self._services.items():
-            if services[-1].epoch is None and sid in disks and (files := disks[sid].epoch_files):
-                services[-1].epoch = files.current
+            if (last := services[-1]).epoch is None and not last.has_ended:
+                files = disks[sid].epoch_files if sid in disks else None
+                last.epoch = files.current if files else self._order.find_last_joined(sid)
             for before, after in pairwise(services):
                 if before.epoch is not None and before.epoch < epoch <= (after.epoch or 0):
                     yield sid, before, after

@@ -108,7 +108,9 @@ def validate_evidence(*folders: Path) -> Answer:
 def score_run(recording: Path, run: Run) -> tuple[Result, str]:
     """Return the result of a run, and the reasons for its status."""
     losses = [loss for loss in find_losses(run) if loss.kind is Truth.LOSS]
-    archive = recording / (find_archive_before(run, losses[0]) if losses else ARCHIVE_NAME.format(1))
+    archive = recording / (
+        find_archive_before(run, losses[0]) if losses and run.actions else ARCHIVE_NAME.format(1)
+    )
     views = [recording / name for name in (EVIDENCE_NAME, ROTATED_NAME, LAST_START_NAME)]
     whole, rotated, last_start = answers = list(map(validate_evidence, views))
     paired = [validate_evidence(archive, view) for view in views[1:]]
