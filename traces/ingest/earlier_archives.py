@@ -39,6 +39,7 @@ class Archive:
     ensemble: EnsembleConfig | None
     time: float | None  # of its last probe, in UTC
     read_errors: Sequence[str]
+    has_one_list: bool  # whether all its configurations have the same servers
 
     def precedes(self, other: Archive) -> bool:
         """Return whether the other archive is a later one of the same servers."""
@@ -91,7 +92,14 @@ def _read_archive(root: str, sources: Sequence[Source]) -> Archive:
     reports = read_server_reports(files.server_reports)
     times = (each.utc_time for each in (reports.reports if reports else ()) if each.utc_time)
     ensemble = max(ensembles, key=lambda each: len(each.voters), default=None)
-    return Archive(root.removesuffix("/recording"), files, ensemble, max(times, default=None), errors)
+    return Archive(
+        root.removesuffix("/recording"),
+        files,
+        ensemble,
+        max(times, default=None),
+        errors,
+        len(ensembles) == 1 and not files.standalone_configs,
+    )
 
 
 def _is_used(source: Source) -> bool:

@@ -80,6 +80,7 @@ def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
         frozenset(
             (get_epoch(each.zxid or 0), each.server) for each in probes if each.mode is ServerMode.LEADER
         ),
+        archive.has_one_list,
     )
 
 

@@ -59,9 +59,11 @@ def compare_archive(
 def _bound_commits(archive: EarlierArchive, disks: Mapping[int, DiskHistory]) -> Hex | None:
     """Return the last zxid that a probe shows, or that a quorum may have had. A missing disk may have had any."""
     ends = {sid: disk.find_last_transaction() for sid, disk in disks.items() if _is_complete(disk)}
-    for zxid in sorted(filter(get_counter, ends.values())):
+    zxids = sorted(filter(get_counter, ends.values()))
+    # Some quorum has established the last epoch, even if the server list says that too few have its records.
+    for zxid in [each for each in zxids if get_epoch(each) == get_epoch(zxids[-1])]:
         beyond = frozenset(sid for sid in archive.members.voters if ends.get(sid, inf) > zxid)
-        if not archive.members.is_quorum(beyond):
+        if not (archive.members.is_quorum(beyond) if archive.has_one_list else beyond or zxid < zxids[-1]):
             return Hex(max(zxid, archive.probed_zxid))
     return None
 

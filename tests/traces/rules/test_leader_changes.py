@@ -213,6 +213,12 @@ def test_survival_needs_the_trees_too(recordings, name, status, verdict, capsys)
     assert "Archive:" in capsys.readouterr().out
 
 
+def test_a_server_that_ran_alone_may_have_committed_all_that_it_has(recordings):
+    """Its list was cut to itself, the others kept theirs, and it was then restored from a backup of its epoch."""
+    archive = validate([recordings / "ran-alone/before", recordings / "ran-alone/after"]).earlier_archive
+    assert (archive.verdict, archive.zxid) == ("lost", TWO + 0x22)
+
+
 def test_archives_may_be_named_by_any_path(recordings, monkeypatch):
     monkeypatch.chdir(recordings / "full-restart")
     assert validate(["./before/", "..//full-restart/after"]).earlier_archive.verdict == "survived"
