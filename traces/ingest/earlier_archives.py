@@ -13,6 +13,7 @@ from zabcheck.format_versions import ARCHIVE_MARKER
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES, MYID
 from zabcheck.formats.streams.source import escape_unprintable
 from zabcheck.formats.zxids import parse_zxid_from_name
+from zabcheck.traces.ingest.archive_marker import check_and_drop_markers
 from zabcheck.traces.ingest.config_files import read_config_files, select_latest_ensembles
 from zabcheck.traces.ingest.discovery import CONFIG_FILE_PATTERN, discover_files
 from zabcheck.traces.ingest.disk_images import find_layouts
@@ -71,6 +72,8 @@ def split_archives(
         for name in (escape_unprintable(str(Path(name))) for name in names)
         if not any(_is_inside(f"{root}/", name) for root in roots)
         and sum(_is_inside(folder, name) for folder in probed) > 1
+        # Other inputs may be parts of one recording, such as its logs or later probes.
+        and any(_is_inside(each.name, name) and each.basename in (MYID, *EPOCH_FILES) for each in sources)
     }
     archives = {root: _read_archive(root, sources) for root in sorted(roots) if len(roots) == 2}
     for root, archive in archives.items():
@@ -85,9 +88,8 @@ def _is_inside(path: str, folder: str) -> bool:
 
 def _read_archive(root: str, sources: Sequence[Source]) -> Archive:
     errors: list[str] = []
-    files = discover_files(
-        [each for each in sources if _is_inside(each.name, root) and _is_used(each)], errors
-    )
+    inside = check_and_drop_markers((each for each in sources if _is_inside(each.name, root)), [], [])
+    files = discover_files(list(filter(_is_used, inside)), errors)
     ensembles = select_latest_ensembles(read_config_files(files.configurations, errors))
     reports = read_server_reports(files.server_reports)
     times = (each.utc_time for each in (reports.reports if reports else ()) if each.utc_time)

@@ -7,7 +7,9 @@ guarantee, a bound on the commits before it; for the second, a comparison of his
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import cached_property
 from itertools import pairwise
+from math import inf
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
@@ -130,6 +132,11 @@ class LeaderChanges(Rule):
             transaction_logs=tuple(sorted(voters.difference(self._disk_rule.get_final_histories()))),
         )
 
+    @cached_property
+    def _first_compared(self) -> float:
+        """The first epoch that is known to have started with a commit."""
+        return min((each.start for each in self.context.get_compared_epochs(FIRST_GUARANTEE)), default=inf)
+
     def _weigh_comparisons(self, epoch: Epoch) -> ChangeVerdict:
         if any(missing := self._find_missing_files(SECOND_GUARANTEE)):
             return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
@@ -156,8 +163,7 @@ class LeaderChanges(Rule):
             return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
         if history is None or not is_bounded:
             return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
-        compared = self.context.get_compared_epochs(FIRST_GUARANTEE)
-        has_commit = any(each.start <= epoch.number for each in compared) or (
+        has_commit = self._first_compared <= epoch.number or (
             is_witnessed and not is_traced and history.zxid and self.context.get_check_count(FIRST_GUARANTEE)
         )
         if not has_commit:

@@ -6,8 +6,10 @@ can have lowered that zxid. A vote after a restart is no such evidence.
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass
+from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -28,8 +30,6 @@ from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
@@ -41,7 +41,6 @@ class Service:
     """A time in which a server served, and the time until it serves again. Each log begins with one of epoch 0."""
 
     epoch: int | None  # ``None`` until a line shows it
-    is_leader: bool = False
     has_elected: bool = False  # whether it took part in the election, and did not find an established leader
     has_ended: bool = False
     vote: int | None = None  # the zxid with which the same process then voted
@@ -58,11 +57,12 @@ class Witnesses(Rule):
         self._services: dict[int, list[Service]] = defaultdict(
             lambda: [Service(0, has_ended=True, has_gap=True)]
         )
+        self._led: dict[int, Service] = {}  # by epoch, the service of its leader
         self._found_leader: set[int] = set()  # in their current elections
 
     def get_handlers(self) -> EventHandlers:
         return {
-            Activated: lambda event: self._begin(event, int(event.epoch), is_leader=True),
+            Activated: self._on_activated,
             UptodateReceived: self._on_uptodate,
             FirstProposal: self._on_first_proposal,
             Left: self._on_left,
@@ -76,9 +76,14 @@ class Witnesses(Rule):
     def _get_last(self, event: Base) -> Service:
         return self._services[event.server or 0][-1]
 
-    def _begin(self, event: Base, epoch: int | None, *, is_leader: bool = False) -> None:
+    def _begin(self, event: Base, epoch: int | None) -> None:
         sid = event.server or 0
-        self._services[sid].append(Service(epoch, is_leader, is_leader or sid not in self._found_leader))
+        self._services[sid].append(Service(epoch, has_elected=sid not in self._found_leader))
+
+    def _on_activated(self, event: Activated) -> None:
+        self._found_leader.discard(event.server or 0)
+        self._begin(event, int(event.epoch))
+        self._led[int(event.epoch)] = self._get_last(event)
 
     def _on_uptodate(self, event: UptodateReceived) -> None:
         self._begin(event, self.context.histories.get(event.server).current.epoch)
@@ -123,36 +128,43 @@ class Witnesses(Rule):
             last = self._get_last(event)
             last.has_ended = last.has_gap = True
 
-    def _list_passages(self, epoch: int) -> Iterator[tuple[int, Service, Service]]:
-        """Yield each server's last service before an epoch, and its next one."""
+    @cached_property
+    def _passages(self) -> defaultdict[int, list[tuple[int, Service, Service]]]:
+        """By epoch, each server with its last service before that epoch, and with its next one."""
         disks = self._disk_rule.get_final_histories()
         for sid, services in self._services.items():
             if (last := services[-1]).epoch is None and not last.has_ended:
                 files = disks[sid].epoch_files if sid in disks else None
                 last.epoch = files.current if files else self._order.find_last_joined(sid)
+        epochs = sorted({each.epoch or 0 for services in self._services.values() for each in services})
+        passages = defaultdict(list)
+        for sid, services in self._services.items():
             for before, after in pairwise(services):
-                if before.epoch is not None and before.epoch < epoch <= (after.epoch or 0):
-                    yield sid, before, after
+                if before.epoch is not None and after.epoch is not None:
+                    for epoch in epochs[
+                        bisect_right(epochs, before.epoch) : bisect_right(epochs, after.epoch)
+                    ]:
+                        passages[epoch].append((sid, before, after))
+        return passages
 
     def find_votes(self, epoch: int, *, allows_restart: bool) -> dict[int, int]:
         """Return the zxid of each witness. With ``allows_restart``, it may have restarted after its vote."""
         return {
             sid: before.vote
-            for sid, before, _ in self._list_passages(epoch)
+            for sid, before, _ in self._passages[epoch]
             if before.vote is not None and not before.has_gap and (allows_restart or not before.has_restart)
         }
 
     def find_leaders_vote(self, epoch: int) -> int | None:
         """Return the zxid with which the leader of an epoch left it."""
-        services = (each for own in self._services.values() for each in own)
-        return next((each.vote for each in services if each.is_leader and each.epoch == epoch), None)
+        return self._led[epoch].vote if epoch in self._led else None
 
     def is_full_restart(self, epoch: int) -> bool:
         """Return whether no server is seen to run through a leader change, and one has started into its election.
 
         A log that begins with a later start shows nothing, and neither does a server that joined the epoch late.
         """
-        passages = [each for each in self._list_passages(epoch) if each[1].epoch or each[2].epoch == epoch]
+        passages = [each for each in self._passages[epoch] if each[1].epoch or each[2].epoch == epoch]
         return all(before.has_restart for _, before, _ in passages) and (
             any(after.has_elected and after.epoch == epoch for _, _, after in passages)
             or {sid for sid, _, _ in passages} >= set(self.members.voters)

@@ -224,6 +224,16 @@ def test_archives_may_be_named_by_any_path(recordings, monkeypatch):
     assert validate(["./before/", "..//full-restart/after"]).earlier_archive.verdict == "survived"
 
 
+def test_later_probes_alone_are_a_part_of_the_recording(recordings, tmp_path):
+    for probe in (recordings / "full-restart/after").glob("*/srvr.txt"):
+        (tmp_path / probe.parent.name).mkdir()
+        (tmp_path / probe.parent.name / probe.name).write_text(
+            probe.read_text().replace(" at 2027", " at 2028")
+        )
+    outcome = validate([recordings / "full-restart/after", tmp_path])
+    assert (outcome.status, outcome.earlier_archive, len(outcome.leader_changes)) == ("healthy", None, 2)
+
+
 def test_three_archives_are_an_error(recordings):
     with pytest.raises(UsageError, match="several recordings"):
         validate([recordings / "purged/before", recordings / "purged/after", recordings / "stopped/before"])
