@@ -64,7 +64,7 @@ FILES = {  # the input files that a page shows, identified by their first charac
 
 
 # Measurements, which vary between runs.
-TIMES = re.compile(r"\b(\d+ min )?[0-9.]+( s| min| k states/s)\b")
+TIMES = re.compile(r"\b(\d+ min )?[0-9.]+( s| min| k states/s)\b|(?<=change, since )[-\d]+\s+[:\d]+")
 
 
 def list_commands(text: str) -> Iterator[tuple[str, str]]:

@@ -118,7 +118,7 @@ def test_tells_a_busy_ensemble_from_its_loss(tmp_path) -> None:
     sound, *lossy = (validate_copy(folder / copy.name, copy) for copy in load_recording(folder).copies)
     assert sound.is_routine
     assert sound.reported not in ALARMS
-    assert [(result.copy.truth, result.shows_damage) for result in lossy] == [("data loss", True)] * 2
+    assert [(result.copy.truth, result.shows_damage) for result in lossy] == [("data loss", True)] * 3
     assert "healthy" not in {result.reported for result in lossy}
     logs = (folder / "loss-complete").glob("*/*/version-2/log.*")
     kinds = {record.kind for log in logs for record in read_log(log.read_bytes())}

@@ -280,7 +280,7 @@ class OpenRecording:
     def list_unmodeled_settings(self, histories: Mapping[int, ServerHistory]) -> list[UnmodeledSetting]:
         """Return those that some zoo.cfg, log or probe shows."""
         found = {*chain.from_iterable(map(find_unmodeled_settings, self.files.settings.by_path.values()))}
-        found.update(self.ensemble.unmodeled_settings if self.ensemble else ())
+        found.update(find_unmodeled_settings(self.ensemble.settings) if self.ensemble else ())
         reports = read_server_reports(self.files.server_reports)
         is_logged = any(history.has_read_only_mode for history in histories.values())
         if is_logged or (reports and reports.list_servers(ServerMode.READ_ONLY)):

@@ -299,7 +299,12 @@ class StoppedEnsemble:
         newest = max(starting, key=lambda disk: (disk.is_sound, disk.current_epoch, disk.last_zxid))
         if (key := (newest.snapshot, newest.last_zxid)) not in self._lost_creates:
             related = [disk for disk in self.at_stake if not self.are_rivals(newest, disk)]
-            self._lost_creates[key] = list_lost_creates(newest, related)
+            # A znode that another tree has is a difference, which a choice names.
+            self._lost_creates[key] = [
+                path
+                for path in list_lost_creates(newest, related)
+                if not any(path in disk.build_tree() for disk in self.at_stake if disk.snapshot)
+            ]
         for path in self._lost_creates[key][:1]:
             yield Doubt(DoubtKind.LOST_CREATE, detail=self.recording.redact_znode_path(path))
 

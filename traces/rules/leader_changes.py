@@ -103,10 +103,15 @@ class LeaderChanges(Rule):
                 epoch.number,
                 history.leader if history else activation.server if activation else None,
                 format_log_time(activation.wall if activation else None),
-                is_full_restart=self.witnesses.is_full_restart(epoch.number),
+                is_full_restart=self._is_full_restart(previous, epoch),
                 omits_proposal=omits_proposal,
                 verdicts=verdicts,
             )
+
+    def _is_full_restart(self, previous: Epoch, epoch: Epoch) -> bool:
+        """Event files are never overwritten, so an epoch that they lack is on the disks with which a trace begins."""
+        begins_trace = epoch.activation and not (previous.activation or is_from_text_log(epoch.activation))
+        return not begins_trace and self.witnesses.is_full_restart(epoch.number)
 
     def _place_violations(
         self, findings: Sequence[Finding], epochs: Sequence[Epoch]
@@ -157,14 +162,17 @@ class LeaderChanges(Rule):
         is_bounded = is_traced or (
             not omits_proposal and (is_witnessed or previous.number in self._with_replies)
         )
-        if not is_bounded and (omits_proposal or self.witnesses.is_full_restart(epoch.number)):
+        if not is_bounded and (omits_proposal or self._is_full_restart(previous, epoch)):
             missing = missing._replace(epochs=(previous.number,))
         if any(missing):
             return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
         if history is None or not is_bounded:
             return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
+        # A trace also shows that nothing was committed yet. That alone must not pass a recording.
         has_commit = self._first_compared <= epoch.number or (
-            is_witnessed and not is_traced and history.zxid and self.context.get_check_count(FIRST_GUARANTEE)
+            self._first_compared < inf
+            if is_traced
+            else is_witnessed and history.zxid and self.context.get_check_count(FIRST_GUARANTEE)
         )
         if not has_commit:
             return ChangeVerdict("undecided", UncheckedReason.NO_COMPARISON)

@@ -107,7 +107,7 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
 
 def print_remarks(query: Query, args: argparse.Namespace) -> None:
     """Print the query's remarks on standard error, for commands whose result does not include them."""
-    for remark in () if args.quiet else (*query.remarks, *query.gap_remarks):
+    for remark in () if args.quiet else query.remarks:
         print_stderr(f"zabcheck: note: {remark}")
 
 

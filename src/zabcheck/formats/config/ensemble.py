@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from zabcheck.model.quorums import QuorumVerifier
-    from zabcheck.model.zookeeper.catalog.unmodeled_settings import UnmodeledSetting
 
 
 @dataclass(frozen=True)
@@ -53,7 +54,8 @@ class EnsembleConfig:
     upgrades_sessions: bool | None = None
     # Whether ``reconfigEnabled`` is set.
     allows_reconfig: bool = False
-    unmodeled_settings: tuple[UnmodeledSetting, ...] = ()
+    # All keys and values of the file itself.
+    settings: Mapping[str, str] = field(default_factory=dict, repr=False, compare=False)
 
     def find_server(self, sid: int) -> QuorumServer | None:
         """Return the voter or observer with this id, if there is one."""

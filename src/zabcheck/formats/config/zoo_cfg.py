@@ -18,7 +18,6 @@ from zabcheck.formats.config.quorum_groups import index_by_number, parse_hierarc
 from zabcheck.formats.config.server_line import parse_server_line
 from zabcheck.formats.config.settings import check_settings
 from zabcheck.model.quorums import Majority
-from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_settings
 
 if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import QuorumServer
@@ -78,7 +77,7 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
         has_oracle="oraclePath" in static,
         upgrades_sessions=bool(upgrading and upgrading.trimmed.lower() != "false") if is_static else None,
         allows_reconfig="reconfigEnabled" in static and static["reconfigEnabled"].parse_bool(),
-        unmodeled_settings=find_unmodeled_settings({key: line.trimmed for key, line in static.items()}),
+        settings={key: line.trimmed for key, line in static.items()},
     )
 
 
