@@ -110,7 +110,7 @@ class LeaderChanges(Rule):
 
     def _is_full_restart(self, previous: Epoch, epoch: Epoch) -> bool:
         """Event files are never overwritten, so an epoch that they lack is on the disks with which a trace begins."""
-        begins_trace = epoch.activation and not (previous.activation or is_from_text_log(epoch.activation))
+        begins_trace = _has_event_file(epoch) and not previous.activation
         return not begins_trace and self.witnesses.is_full_restart(epoch.number)
 
     def _place_violations(
@@ -155,9 +155,7 @@ class LeaderChanges(Rule):
     ) -> ChangeVerdict:
         missing = self._find_missing_files(FIRST_GUARANTEE)
         # Unlike a server's own trace, an INFO log does not show whether an omitted proposal was committed.
-        is_traced = previous.number in self._with_proposals or bool(
-            previous.activation and not is_from_text_log(previous.activation)
-        )
+        is_traced = previous.number in self._with_proposals or _has_event_file(previous)
         is_witnessed = history is not None and self._is_witnessed(previous, history)
         is_bounded = is_traced or (
             not omits_proposal and (is_witnessed or previous.number in self._with_replies)
@@ -200,3 +198,8 @@ class LeaderChanges(Rule):
             previous.voters or (), self.members.sids, self.context.histories.servers
         )
         return bool(included) and not order.is_quorum(previous, servers - included, history.zxid)
+
+
+def _has_event_file(epoch: Epoch) -> bool:
+    """Return whether the epoch's leader has traced its own events. An inferred activation has no supporters."""
+    return bool(epoch.activation and epoch.supporters and not is_from_text_log(epoch.activation))

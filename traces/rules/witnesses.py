@@ -26,7 +26,7 @@ from zabcheck.traces.event import (
     UptodateReceived,
 )
 from zabcheck.traces.history.server import State
-from zabcheck.traces.membership.members import is_unset
+from zabcheck.traces.membership.members import UNSET, is_unset
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
@@ -160,12 +160,13 @@ class Witnesses(Rule):
         return self._led[epoch].vote if epoch in self._led else None
 
     def is_full_restart(self, epoch: int) -> bool:
-        """Return whether no server is seen to run through a leader change, and one has started into its election.
+        """Return whether no voter is seen to run through a leader change, and one has started into its election.
 
         A log that begins with a later start shows nothing, and neither does a server that joined the epoch late.
         """
         passages = [each for each in self._passages[epoch] if each[1].epoch or each[2].epoch == epoch]
-        return all(before.has_restart for _, before, _ in passages) and (
+        voters = set(self.members.for_zxid(UNSET).voters)
+        return all(before.has_restart for sid, before, _ in passages if sid in voters) and (
             any(after.has_elected and after.epoch == epoch for _, _, after in passages)
-            or {sid for sid, _, _ in passages} >= set(self.members.voters)
+            or {sid for sid, _, _ in passages} >= voters
         )

@@ -340,3 +340,9 @@ def test_a_leader_that_a_reconfiguration_designates_does_not_start_from_its_old_
 
 def test_a_log_may_begin_within_a_crash_loop(recordings):
     assert validate(recordings / "begins-in-crash-loop").incident.leader == 3
+
+
+def test_a_followers_log_of_an_epoch_is_no_trace_of_its_leader(recordings):
+    """Both voters were restored before epoch 2, while a removed server ran on. The leader's log begins later."""
+    outcome = validate(recordings / "restored-beside-removed")
+    assert (list_verdicts(outcome), outcome.holds("P1s")) == ({2: "undecided", 3: "holds"}, False)

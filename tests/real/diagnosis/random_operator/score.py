@@ -85,7 +85,8 @@ class Answer(NamedTuple):
     status: str | None
     reasons: str = ""
     holds: bool = False
-    holding_epochs: frozenset[int] = frozenset()
+    holding_epochs: frozenset[tuple[int, int | None]] = frozenset()
+    """each with its leader, if known"""
     archive: str | None = None
 
 
@@ -98,7 +99,11 @@ def validate_evidence(*folders: Path) -> Answer:
         return Answer(REJECTED, str(error))
     except Exception as error:  # noqa: BLE001 - one crash must not hide the other results
         return Answer(CRASHED, repr(error))
-    holding = (each.epoch for each in outcome.leader_changes or () if each.verdicts["P1s"].verdict == "holds")
+    holding = (
+        (each.epoch, each.leader)
+        for each in outcome.leader_changes or ()
+        if each.verdicts["P1s"].verdict == "holds"
+    )
     archive = outcome.earlier_archive and outcome.earlier_archive.verdict
     return Answer(
         outcome.status.value, summarize_reasons(outcome), outcome.holds("P1s"), frozenset(holding), archive
@@ -114,8 +119,8 @@ def score_run(recording: Path, run: Run) -> tuple[Result, str]:
     views = [recording / name for name in (EVIDENCE_NAME, ROTATED_NAME, LAST_START_NAME)]
     whole, rotated, last_start = answers = list(map(validate_evidence, views))
     paired = [validate_evidence(archive, view) for view in views[1:]]
-    # Only the first epoch without a transaction has lost it.
-    lossy = {loss.omitted_by.number for loss in losses}
+    # Only the first epoch without a transaction has lost it. After a wipe, another leader can reuse its number.
+    lossy = {(loss.omitted_by.number, leader) for loss in losses for leader in (loss.omitted_by.leader, None)}
     result = Result(
         derive_truth(run),
         run.ends_equal,
