@@ -278,7 +278,7 @@ class OpenRecording:
                 yield from wire.read_capture(stream, source.name, addresses, ports, prefix)
 
     def list_unmodeled_settings(self, histories: Mapping[int, ServerHistory]) -> list[UnmodeledSetting]:
-        """Return those that some zoo.cfg, log or probe shows."""
+        """Return the unmodeled settings that are enabled, according to any zoo.cfg, log or probe."""
         found = {*chain.from_iterable(map(find_unmodeled_settings, self.files.settings.by_path.values()))}
         found.update(find_unmodeled_settings(self.ensemble.settings) if self.ensemble else ())
         reports = read_server_reports(self.files.server_reports)

@@ -19,4 +19,4 @@ class RestartCheck(CheckResult):
     restart: RestartResult = field(default_factory=RestartResult)
     plan: RecoveryPlan | None = None
     unmodeled_settings: tuple[str, ...] = ()
-    """Those that the recording shows, each with the guarantee that it can break."""
+    """The enabled settings that the model does not cover, each with the guarantee that it can break."""

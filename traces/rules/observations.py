@@ -81,9 +81,8 @@ class Observations(Rule):
         # The learner, the epoch and a possible zxid of each TRUNC or SNAP by which a leader removes its own proposals.
         self._rejoins: set[tuple[int, int, int]] = set()
         self._last_votes: dict[int, int] = {}  # by server
-        self._highest_votes: dict[
-            tuple[int, int], tuple[int, int]
-        ] = {}  # by server and epoch: zxid and process
+        # The zxid and the process of the highest vote, by server and epoch of the zxid.
+        self._highest_votes: dict[tuple[int, int], tuple[int, int]] = {}
         # The server and zxid of each snapshot that may precede service, and so have uncommitted transactions.
         self.unserved_snapshots: set[tuple[int, int]] = set()
         self.began_empty: set[int] = set()  # the servers whose first logged vote has no transaction

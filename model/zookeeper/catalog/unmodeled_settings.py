@@ -44,6 +44,6 @@ UNMODELED_SETTINGS = (
 
 
 def find_unmodeled_settings(settings: Mapping[str, str]) -> tuple[UnmodeledSetting, ...]:
-    """Return those that the keys and values of a zoo.cfg enable."""
+    """Return the unmodeled settings that a zoo.cfg enables."""
     found = (each for each in UNMODELED_SETTINGS if each.key in settings)
     return tuple(each for each in found if each.value in (None, settings[each.key].lower()))
