@@ -70,6 +70,7 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
     invalid = [each.zxid for each in finished if not each.valid and disk.snapshot_zxid < each.zxid < after]
     has_more = any(_ends_epoch_later(other, before, after) for other in others)
+    has_more = has_more or bool(disk.mismatch and any(_fits_digest(o, disk, before, after) for o in others))
     ends = {
         link.before
         for other in others
@@ -77,8 +78,9 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
         for link in other.links
         if link.after == after
     }
-    # The disk's own fuzzy snapshot has a write that its log skips, and that the epoch began with.
-    if has_more and before < disk.snapshot_end < after:
+    # The disk's own fuzzy snapshot has a write that its log skips, and nothing shows that the epoch omits it.
+    is_confirmed = before in ends or after in disk.digests.verified_epoch_starts
+    if (has_more or not is_confirmed) and before < disk.snapshot_end < after:
         return True
     if invalid and any(map(get_counter, ends - {before})):
         return True
@@ -104,6 +106,16 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
         other for other in others for link in other.links if link[:2] == (before, after) and other.is_sound
     )
     return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
+
+
+def _fits_digest(other: Disk, disk: Disk, before: int, after: int) -> bool:
+    """Return whether the disk's record ``after`` has the digest that results from the later tree of the other."""
+    if other.is_sound and before < other.last_zxid < after:
+        own = clip_runs(other.runs, other.snapshot_zxid + 1, other.last_zxid)
+        with suppress(UnreadableError):
+            (tree,) = build_trees(TreeInput(other.snapshot, [*own, *clip_runs(disk.runs, after, after)]))
+            return tree.excess == 0
+    return False
 
 
 def _has_applied_between(disk: Disk, before: int, after: int) -> bool:

@@ -145,3 +145,17 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
         if base.snapshot in chain.snapshots and (disk := chain.build_disk(reader, base.snapshot)):
             return disk
     return None
+
+
+def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:
+    """Yield the holder with the oldest snapshot of each disk from which the logs lead to its end, if before a zxid."""
+    bases = dict.fromkeys((*others, holder))
+    guesses = dict.fromkeys((base, guide) for base in bases for guide in (holder, base, None))
+    chains = (LogChain(holder, base, others, guess_from=guide) for base, guide in guesses)
+    oldest = {file: (start, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]}
+    for snapshot, (start, chain) in sorted(oldest.items(), key=lambda item: item[1][0]):
+        older = chain.build_disk(reader, snapshot) if start < before else None
+        if older and older.snapshot_end <= holder.last_zxid:
+            yield older
+            if not start:
+                return  # no snapshot is better than that of the empty tree

@@ -13,10 +13,10 @@ from zabcheck.formats.transactions import CreateTxn, DeleteTxn, decode_txn
 from zabcheck.traces.disks.replay_plan import list_confirmed_ends
 from zabcheck.traces.disks.wrong_replicas import has_reached, has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
-from zabcheck.traces.restart.combined import LogChain
+from zabcheck.traces.restart.combined import LogChain, list_older_disks
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.disks.replay_plan import Link
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Disk | None:
     """Return the disk with an older snapshot that gives it further znodes, or the digests that its own tree fails."""
     with suppress(UnreadableError):
-        for older in _list_older_disks(reader, disk, supplied):
+        for older in list_older_disks(reader, disk, supplied, disk.covered_zxid):
             if older.digests.digest == disk.digests.digest:
                 continue
             if disk.mismatch and not older.mismatch:
@@ -33,20 +33,6 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
             if not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied):
                 return older
     return None
-
-
-def _list_older_disks(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Iterator[Disk]:
-    """Yield the disk with the oldest snapshot of each supplied one from which the logs lead to its end."""
-    bases = dict.fromkeys((*supplied, disk))
-    guesses = dict.fromkeys((base, guide) for base in bases for guide in (disk, base, None))
-    chains = (LogChain(disk, base, supplied, guess_from=guide) for base, guide in guesses)
-    oldest = {file: (start, chain) for chain in chains for file, start in [*chain.snapshots.items()][:1]}
-    for snapshot, (start, chain) in sorted(oldest.items(), key=lambda item: item[1][0]):
-        older = chain.build_disk(reader, snapshot) if start < disk.covered_zxid else None
-        if older and older.snapshot_end <= disk.last_zxid:
-            yield older
-            if not start:
-                return  # no snapshot is better than that of the empty tree
 
 
 def list_lost_creates(disk: Disk, supplied: Sequence[Disk]) -> list[str]:

@@ -30,7 +30,7 @@ from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import MISSING_DATA_DOUBTS, DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from zabcheck.model.transaction import Txn
     from zabcheck.traces.disks.account import Disk
@@ -338,6 +338,21 @@ class _Planner:
     def _reuses_epoch(self, order: StartOrder, disks: Mapping[int, Disk]) -> bool:
         return all(disks[sid].accepted_epoch < self._ensemble.last_epoch for sid in order.first)
 
+    def _select_revived(self, kept: Disk, rivals: Sequence[Disk]) -> set[Txn]:
+        """Return the transactions of a source that a later epoch may omit."""
+        ensemble, held = self._ensemble, self._select_held(kept, *Fate)
+        later = [
+            each for each in (*rivals, *ensemble.sources) if get_epoch(each.last_zxid) > kept.current_epoch
+        ]
+        revived = self._select_held(kept, *OMITTED).union(
+            *(held - self._problem.histories[each] for each in later if each in ensemble.sources)
+        )
+        # Without a log that links a later epoch to this history, any part of it may be the one that was omitted.
+        unlinked = (
+            each for each in later if each in rivals and not ensemble.trees.compare([kept, each]).replicas[1:]
+        )
+        return revived or (held if any(unlinked) else set())
+
     def _describe_loss(self, kept: Disk, result: RestartResult) -> Loss:
         ensemble, ranges, held = self._ensemble, self._problem.ranges, self._problem.histories[kept]
         dropped = [
@@ -351,11 +366,6 @@ class _Planner:
         paths = list(dict.fromkeys(found))
         extra = sorted({path for each in rivals if not paths for path in list_lacking(each, kept)})
         lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
-        revived = self._select_held(kept, *OMITTED)
-        # Without a log that links a later epoch to this history, any part of it may be the one that was omitted.
-        later = (each for each in rivals if get_epoch(each.last_zxid) > kept.current_epoch)
-        if not revived and any(not ensemble.trees.compare([kept, each]).replicas[1:] for each in later):
-            revived = self._select_held(kept, *Fate)
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())
@@ -368,6 +378,6 @@ class _Planner:
             is_other_history=bool(rivals),
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
-            revived=tuple(ranges[txn] for txn in sorted(revived)),
+            revived=tuple(ranges[txn] for txn in sorted(self._select_revived(kept, rivals))),
             extra_paths=tuple(map(ensemble.recording.redact_znode_path, extra[:MAX_PATHS])),
         )

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from itertools import product
+from itertools import islice, product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.disks.unlinked import have_same_beginning
-from zabcheck.traces.restart.combined import combine
+from zabcheck.traces.restart.combined import combine, list_older_disks
 from zabcheck.traces.restart.lost_znodes import list_lacking
 
 if TYPE_CHECKING:
@@ -41,6 +41,8 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
             ):
                 equals.append(combined)
                 sources.append(combined)
+        if not equals:
+            sources += islice(list_older_disks(ensemble.reader, disk, supplied, disk.last_zxid), 1)
     # A fuzzy snapshot has a consistent tree only with the records up to its end.
     ends = [disk.last_zxid for disk in sources]
     return [
