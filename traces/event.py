@@ -71,7 +71,7 @@ class Base(
     """The source location: a file and a line, frame or byte offset."""
 
 
-TreeFaultName = Literal["differs", "digest mismatch", "damaged", "cannot start", "faulty start"]
+TreeFaultName = Literal["differs", "digest mismatch", "damaged", "cannot start", "faulty start", "replaced"]
 TreeFault = tuple[int, TreeFaultName]
 
 

@@ -11,7 +11,7 @@ from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.traces.results.guarantees import ArchiveComparison, LeaderChange, MissingEvidence
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
@@ -49,8 +49,7 @@ def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: b
     others = [each for each in changes if each.verdicts[name].verdict != "holds"]
     total = format_count(len(changes), "leader change")
     if result.verdict == "holds":
-        since = held[0].time or f"epoch {held[0].epoch}"
-        text = f"holds at {f'{len(held)} of ' * bool(others)}{total}, since {since}"
+        text = f"holds {describe_held_changes(changes, name)}"
         if is_brief or not others:
             return text
         return f"{text}; undecided at epoch {others[-1].epoch} ({describe_change(others[-1], name)})"
@@ -58,6 +57,16 @@ def describe_guarantee(outcome: Outcome, result: PropertyOutcome, *, is_brief: b
         f"undecided{f' at {len(others)} of {total}' * bool(held and others)}" if changes else "not checked"
     )
     return f"{state} ({reason})" if (reason := _describe_reason(outcome, name)) else state
+
+
+def describe_held_changes(changes: Sequence[LeaderChange], name: str) -> str:
+    """Say at how many of the leader changes a guarantee holds, and since when. It must hold at one."""
+    held = [each for each in changes if each.verdicts[name].verdict == "holds"]
+    share, total = (
+        f"{len(held)} of " * (len(held) < len(changes)),
+        format_count(len(changes), "leader change"),
+    )
+    return f"at {share}{total}, since {held[0].time or f'epoch {held[0].epoch}'}"
 
 
 def _describe_reason(outcome: Outcome, name: str) -> str:

@@ -31,6 +31,7 @@ IMPLY_LOSS = (ACK_DURABILITY, ONE_LEADER_PER_EPOCH, SAME_ZXID, TOTAL_ORDER)
 # A suspected loss leaves no witness of its own change. These doubts can concern a change that has one.
 _UNPLACED_DOUBTS = {*SAFETY_DOUBTS}.difference(POSSIBLE_LOSSES) | {
     ProblemKind.BEHIND_ARCHIVE,
+    ProblemKind.TREE_REPLACED,
     ProblemKind.RESTORED_IN_MEMORY,
 }
 _VERDICT_ORDER = ("violated", "holds", "undecided")
@@ -42,10 +43,9 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
     A guarantee with a finding keeps its verdict. Otherwise it holds if it holds at some leader change, no loss is
     suspected, and it is not undecided at a full restart, where a restore of all servers would leave no sign.
     """
-    outcome = _add_archive_loss(outcome)
+    outcome = _decide_archive(outcome)
     harmed = [name for name in GUARANTEES if _may_be_violated(name, outcome)]
     changes = tuple(_withdraw(change, harmed) for change in outcome.leader_changes or ())
-    is_suspect = any(problem.kind in POSSIBLE_LOSSES for problem in outcome.problems)
     properties, unchecked = [], []
     for result in outcome.properties:
         name, verdict, missing = result.property.name, result.verdict, result.missing
@@ -55,18 +55,14 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
             obstacles = [
                 each.verdicts[name] for each in undecided if each.is_full_restart or not holds_somewhere
             ]
-            holds = holds_somewhere and result.checked and not (obstacles or is_suspect)
+            holds = holds_somewhere and result.checked and not (obstacles or outcome.has_possible_loss)
             verdict = "holds" if holds else "not decidable"
             if verdict != "holds" and outcome.leader_changes is not None:
                 unchecked.append(_explain(name, obstacles, has_changes=bool(changes)))
                 missing = unchecked[-1].missing
         properties.append(replace(result, verdict=verdict, missing=missing))
-    archive = outcome.earlier_archive
-    if archive and archive.verdict == "survived" and (FIRST_GUARANTEE in harmed or is_suspect):
-        archive = replace(archive, verdict="undecided")
     return replace(
         outcome,
-        earlier_archive=archive,
         properties=tuple(properties),
         reason=summarize_properties(properties) if outcome.verdict == "conforms" else outcome.reason,
         leader_changes=outcome.leader_changes and changes,
@@ -74,15 +70,17 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
     )
 
 
-def _add_archive_loss(outcome: Outcome) -> Outcome:
-    """Return the outcome with its problem if the earlier archive is lost, as it is if one of its zxids was reused."""
+def _decide_archive(outcome: Outcome) -> Outcome:
+    """Return the outcome with the verdict on the earlier archive. It is also lost if one of its zxids was reused."""
     if (archive := outcome.earlier_archive) is None or archive.zxid is None:
         return outcome
+    evidence = archive.is_history_continued, archive.is_tree_continued
     reused = (each.zxid for each in outcome.findings if each.property == SAME_ZXID and not each.doubt_reason)
-    if archive.verdict != "lost" and not any(zxid and zxid <= archive.zxid for zxid in reused):
-        return outcome
-    outcome = replace(outcome, earlier_archive=replace(archive, verdict="lost"))
-    return outcome.add_problems(Problem(ProblemKind.BEHIND_ARCHIVE))
+    if False in evidence or any(zxid and zxid <= archive.zxid for zxid in reused):
+        outcome = outcome.add_problems(Problem(ProblemKind.BEHIND_ARCHIVE))
+        return replace(outcome, earlier_archive=replace(archive, verdict="lost"))
+    is_kept = all(evidence) and not (outcome.has_possible_loss or _may_be_violated(FIRST_GUARANTEE, outcome))
+    return replace(outcome, earlier_archive=replace(archive, verdict="survived" if is_kept else "undecided"))
 
 
 def _may_be_violated(name: str, outcome: Outcome) -> bool:
@@ -94,6 +92,7 @@ def _may_be_violated(name: str, outcome: Outcome) -> bool:
     properties = (*GUARANTEES, *IMPLY_LOSS) if name == FIRST_GUARANTEE else GUARANTEES
     return (
         outcome.status in (Status.DATA_LOSS, Status.DIVERGED)
+        or bool(outcome.replicas and outcome.replicas.unfinished)
         or any(each.kind in _UNPLACED_DOUBTS for each in outcome.problems)
         or any(
             each.property in properties or each.kind is FindingKind.WRONG_SYNC_DECISION

@@ -18,6 +18,7 @@ PROBLEM_BY_FAULT: dict[TreeFaultName, ProblemKind] = {
     "damaged": ProblemKind.DAMAGED_BY_REPLAY,
     "cannot start": ProblemKind.CANNOT_START,
     "faulty start": ProblemKind.FAULTY_RECOVERY,
+    "replaced": ProblemKind.TREE_REPLACED,
 }
 
 
@@ -33,6 +34,9 @@ def list_tree_faults(outcome: Outcome) -> Iterator[TreeFault]:
         yield from (
             (sid, "differs") for sid in reports.odd_servers or (r.server for r in reports.conflicting)
         )
+    yield from (
+        (each.servers[0], "replaced") for each in outcome.problems if each.kind is ProblemKind.TREE_REPLACED
+    )
     for recovery in outcome.recoveries:
         kinds = {problem.kind for problem in outcome.problems if problem.servers == (recovery.server,)}
         if recovery.damage:

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_planned_repairs
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
-from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.replicas import SkipReason
@@ -36,6 +35,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.plan import RecoveryPlan
 
 _DISK_PROBLEMS = (*RECOVERY_PROBLEM_KINDS, ProblemKind.UNSAVED_DATA)
+_CONTRADICTED_PAST = {ProblemKind.BEHIND_ARCHIVE, ProblemKind.TREE_REPLACED}
 # The steps that start a server on its existing configuration.
 STARTS = (
     AdviceKind.START_PEER,
@@ -264,10 +264,7 @@ def _preserve_memory(outcome: Outcome) -> Advice | None:
     if any(each.kind is ProblemKind.RESTORED_IN_MEMORY for each in outcome.problems):
         return Advice(AdviceKind.SAVE_RESTORED_DATA)
     unfit = {sid for each in outcome.problems if each.kind in _DISK_PROBLEMS for sid in each.servers}
-    incident, reports = outcome.incident, outcome.server_reports
-    probed = reports.list_servers(*ROLE_BY_MODE) if reports else ()
-    logged = (incident.leader, *incident.followers) if incident and incident.leader is not None else ()
-    serving = tuple(sorted({*probed} or {*logged}))
+    serving = outcome.serving_servers
     return Advice(AdviceKind.KEEP_RUNNING, peers=serving) if serving and unfit.issuperset(serving) else None
 
 
@@ -300,7 +297,7 @@ def _preserve_both_histories(outcome: Outcome) -> Advice | None:
         return Advice(AdviceKind.CHECK_STANDALONE_SERVER)
     if (reports and reports.is_split_brain) or ProblemKind.TWO_LEADERS in kinds:
         return Advice(AdviceKind.PRESERVE_SPLIT_BRAIN)
-    if not (outcome.has_lost or outcome.probably_lost or ProblemKind.BEHIND_ARCHIVE in kinds):
+    if not (outcome.has_lost or outcome.probably_lost or kinds & _CONTRADICTED_PAST):
         return None
     copies = lost.copies if lost and lost.ranges and not lost.uncopied else ()
     return Advice(AdviceKind.COPY_DATA_DIRECTORIES, files=tuple(dict.fromkeys(copy.file for copy in copies)))

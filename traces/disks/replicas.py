@@ -235,7 +235,8 @@ class _Comparator:
     def _drop_refuted_links(self, server: int, snapshot: LoadedSnapshot) -> None:
         """Drop the refuted links that would make a replay skip records. The others are not worth reading the tree."""
         disk, runs = self._disks[server], self._list_runs(server)
-        skipping = (link for link in disk.links if clip_runs(runs, link.before + 1, link.after - 1))
+        uncertain = (link for link in disk.links if not link.is_certain and link.after <= snapshot.start)
+        skipping = (link for link in uncertain if clip_runs(runs, link.before + 1, link.after - 1))
         refuted = list_refuted_links(skipping, snapshot.start, lambda: snapshot.tree.packed)
         disk.links = [link for link in disk.links if link not in refuted]
 

@@ -4,7 +4,7 @@ They started from their snapshots, so the next epoch may lack later commits, and
 logged each commit, and a purge keeps all logs since the oldest snapshot. So logs are missing if a snapshot precedes
 every server's first log, although a quorum keeps an older one. Replacing each disk of an idle ensemble in turn looks
 the same, unless the text logs show the SNAPs. If a minority has kept its logs, the files of each other server must show
-the loss by themselves.
+the loss by themselves, or the minority must have a record that the next epoch omits.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from __future__ import annotations
 from math import inf
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_counter
+from zabcheck.formats.zxids import get_counter, get_epoch
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 def find_epoch_without_logs(
     disks: Mapping[int, DiskHistory], histories: Mapping[int, ServerHistory], members: RecordedEnsemble
 ) -> tuple[int, ...]:
-    """Return a quorum whose logs lack transactions that follow its snapshots."""
+    """Return the servers whose logs lack transactions that follow their snapshots, if those may have been commits."""
     first = min((log.zxid for disk in disks.values() for log in disk.directory.logs), default=inf)
     # A disk without logs may be an incomplete copy, unless its server serves and has created no log since its start.
     oldest = {
@@ -33,16 +33,59 @@ def find_epoch_without_logs(
         for sid, disk in disks.items()
         if disk.snapshot_zxids and (disk.directory.logs or _serves_without_log(histories.get(sid)))
     }
-    if members.is_quorum(frozenset(several := [sid for sid, disk in disks.items() if _has_lost_logs(disk)])):
+    several = frozenset(sid for sid, disk in disks.items() if _has_lost_logs(disk))
+    if members.is_quorum(several):
         return tuple(sorted(several))
+    if holders := _find_former_holders(disks, several, members):
+        return holders
     if all(sid in histories and histories[sid].disk.received_zxid for sid in oldest):
         return ()
     for zxid in sorted({zxid for disk in disks.values() for zxid in disk.snapshot_zxids}):
         # An empty server that gets a SNAP keeps its snapshot.0, and logs from the next zxid on.
         older = frozenset(sid for sid, own in oldest.items() if own < zxid < first - (own == 0))
-        if get_counter(zxid) and members.is_quorum(older):
+        if get_counter(zxid) and members.is_quorum(older) and not _is_end_logged(disks, get_epoch(zxid)):
             return tuple(sorted(older))
     return ()
+
+
+def _list_logged_ends(disks: Mapping[int, DiskHistory], epoch: int) -> dict[int, int]:
+    """Return, by server, the last record of an epoch in its logs."""
+    ends = ((sid, last.zxid) for sid, disk in disks.items() for _, last in disk.contiguous_ranges)
+    return {sid: zxid for sid, zxid in ends if get_epoch(zxid) == epoch}
+
+
+def _is_end_logged(disks: Mapping[int, DiskHistory], epoch: int) -> bool:
+    """Return whether the next epoch began with an epoch's last record, so that only its earlier logs are missing."""
+    starts = {each.link.before for disk in disks.values() for each in disk.epoch_starts}
+    ends = _list_logged_ends(disks, epoch).values()
+    return bool(ends) and {each for each in starts if get_epoch(each) == epoch} == {max(ends)}
+
+
+def _find_former_holders(
+    disks: Mapping[int, DiskHistory], without_logs: frozenset[int], members: RecordedEnsemble
+) -> tuple[int, ...]:
+    """Return the servers without logs if they began an epoch without a record that a quorum may have had."""
+    for disk in (disks[sid] for sid in sorted(without_logs)):
+        start = next(
+            (
+                each.link.before
+                for each in disk.epoch_starts
+                if each.link.after == disk.directory.logs[0].zxid
+            ),
+            0,
+        )
+        holders = {sid for sid, end in _list_logged_ends(disks, get_epoch(start)).items() if end > start}
+        # A server that was empty until a later epoch may have been added since.
+        voters = {sid for sid in members.voters if sid not in disks or not _began_after(disks[sid], start)}
+        possible = without_logs | holders
+        if start and holders and (members.is_quorum(possible) or 2 * len(possible & voters) > len(voters)):
+            return tuple(sorted(without_logs))
+    return ()
+
+
+def _began_after(disk: DiskHistory, zxid: int) -> bool:
+    zxids = (*disk.snapshot_zxids, *(log.zxid for log in disk.directory.logs))
+    return 0 in zxids and not any(0 < get_epoch(each) <= get_epoch(zxid) for each in zxids)
 
 
 def _has_lost_logs(disk: DiskHistory) -> bool:

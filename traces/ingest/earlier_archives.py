@@ -19,7 +19,6 @@ from zabcheck.traces.ingest.discovery import CONFIG_FILE_PATTERN, discover_files
 from zabcheck.traces.ingest.disk_images import find_layouts
 from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, get_dirname
-from zabcheck.traces.readers.four_letter_words import read_server_reports
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -91,7 +90,7 @@ def _read_archive(root: str, sources: Sequence[Source]) -> Archive:
     inside = check_and_drop_markers((each for each in sources if _is_inside(each.name, root)), [], [])
     files = discover_files(list(filter(_is_used, inside)), errors)
     ensembles = select_latest_ensembles(read_config_files(files.configurations, errors))
-    reports = read_server_reports(files.server_reports)
+    reports = files.probes
     times = (each.utc_time for each in (reports.reports if reports else ()) if each.utc_time)
     ensemble = max(ensembles, key=lambda each: len(each.voters), default=None)
     return Archive(

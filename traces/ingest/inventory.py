@@ -14,7 +14,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
 from zabcheck.traces.ingest.owners import get_basename
 from zabcheck.traces.ingest.settings import DATA_FOLDER
-from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
+from zabcheck.traces.readers.four_letter_words import list_served_zxids
 from zabcheck.traces.results.inventory import EarlierArchive, ServerInventory
 from zabcheck.traces.results.server_reports import ServerMode
 
@@ -34,7 +34,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
     files = recording.files
     anonymous_logs = files.logs.get(files.anonymous_server, {}) if files.anonymous_server is not None else {}
 
-    reports = read_server_reports(files.server_reports)
+    reports = files.probes
     by_server = {report.server: report for report in reports.reports} if reports else {}
 
     endpoints = recording.ensemble.endpoints if recording.ensemble else {}

@@ -24,7 +24,6 @@ from zabcheck.traces.membership.config_events import (
 )
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history
-from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track
 
@@ -67,7 +66,7 @@ def infer_members(
         )
         return replace(members, may_use_oracle=len(header.voters) == 2 and header.made_by == EXPORTER_NAME)
     peers, observers = _find_logged_members(files)
-    if probes := read_server_reports(files.server_reports):
+    if probes := files.probes:
         observers = observers.union(probes.list_servers(ServerMode.OBSERVER))
     sids = frozenset({*files.logs, *files.disks, *files.server_reports, *peers})
     if len(sids) > 1:

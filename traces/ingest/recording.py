@@ -68,7 +68,7 @@ from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers import client_history, itf
 from zabcheck.traces.readers.disks import data_dir
 from zabcheck.traces.readers.disks.record_runs import merge_disks
-from zabcheck.traces.readers.four_letter_words import list_served_zxids, read_server_reports
+from zabcheck.traces.readers.four_letter_words import list_served_zxids
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
 from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_missing_before
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
@@ -281,7 +281,7 @@ class OpenRecording:
         """Return the unmodeled settings that are enabled, according to any zoo.cfg, log or probe."""
         found = {*chain.from_iterable(map(find_unmodeled_settings, self.files.settings.by_path.values()))}
         found.update(find_unmodeled_settings(self.ensemble.settings) if self.ensemble else ())
-        reports = read_server_reports(self.files.server_reports)
+        reports = self.files.probes
         is_logged = any(history.has_read_only_mode for history in histories.values())
         if is_logged or (reports and reports.list_servers(ServerMode.READ_ONLY)):
             found.add(READ_ONLY_MODE)
@@ -528,7 +528,7 @@ def _resolve_release(
 
 def _detect_release(files: DiscoveredFiles) -> str | None:
     """Guess the result of `adopt_release` without reading the logs. A wrong guess costs a second pass."""
-    reports = read_server_reports(files.server_reports)
+    reports = files.probes
     versions = {each.release for each in (reports.reports if reports else ()) if each.release}
     for source in chain.from_iterable(
         s for rotation_groups in files.logs.values() for s in rotation_groups.values()

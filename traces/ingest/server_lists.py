@@ -30,7 +30,6 @@ from zabcheck.traces.event import (
 from zabcheck.traces.history.clocks import ClockAligner
 from zabcheck.traces.ingest.duplicate_ids import measure_time_span
 from zabcheck.traces.ingest.log_events import read_rotated_log
-from zabcheck.traces.readers.four_letter_words import read_server_reports
 from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track
 
@@ -200,7 +199,7 @@ def _find_stopped(servers: Mapping[int, _Server], files: DiscoveredFiles) -> tup
     A process logs nothing when it is stopped, and neither does an idle one. But one that runs accepts connections, and
     logs the loss of one, as its peer does. Heartbeats also make it notice that its leader or a learner has ended.
     """
-    reports = read_server_reports(files.server_reports)
+    reports = files.probes
     modes = {report.server: report.mode for report in reports.reports} if reports else {}
     down = {sid for sid, mode in modes.items() if mode is ServerMode.DOWN}
     answering = {sid for sid, mode in modes.items() if mode is not ServerMode.UNKNOWN} - down

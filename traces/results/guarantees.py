@@ -79,8 +79,13 @@ class ArchiveComparison:
     """The fate of the commits in an earlier archive of the ensemble."""
 
     name: str
-    verdict: Literal["survived", "lost", "undecided"]
+    verdict: Literal["survived", "lost", "undecided"] = "undecided"
+    """follows from the fields below and the rest of the outcome; see `decide_guarantees`"""
     zxid: Hex | None = None
     """the last transaction that may have been committed in the archive; ``None`` if it lacks too many disks"""
     unlinked_epoch: int | None = None
     """an epoch since then whose initial history the later archive does not show"""
+    is_history_continued: bool | None = None
+    """whether the last history has that transaction; ``None`` if that is unknown"""
+    is_tree_continued: bool | None = None
+    """whether the last tree follows from the archive's trees; likewise"""

@@ -55,7 +55,7 @@ class AdminRestoreRule(Rule):
             servers = tuple(each.server or 0 for each in pending)
             yield Problem(ProblemKind.RESTORED_IN_MEMORY, servers, at=pending[0].at)
         disks = self._disk_rule.get_final_histories()
+        ends = {sid: {last.zxid for _, last in disk.contiguous_ranges} for sid, disk in disks.items()}
         for restore, zxid in self._dropped:
-            ends = {sid: {last.zxid for _, last in disk.contiguous_ranges} for sid, disk in disks.items()}
             if not self.members.is_quorum(frozenset(sid for sid in ends if zxid in ends[sid])):
                 yield Problem(ProblemKind.RESTORE_DROPPED, (restore.server or 0,), at=restore.at)

@@ -1,4 +1,4 @@
-"""Decides whether the commits in an earlier archive are in the ensemble's last history."""
+"""Finds out whether the commits in an earlier archive are in the ensemble's last history."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def compare_archive(
     """
     earlier = {each.server: each for each in copies if each.image.track in archive.tracks}
     if (zxid := _bound_commits(archive, earlier)) is None:
-        return ArchiveComparison(archive.name, "undecided")
+        return ArchiveComparison(archive.name)
     ends = [disk.find_last_transaction() for disk in disks.values() if _is_complete(disk)]
     # An epoch has one leader, so another one has established it again, on restored or empty disks.
     leaders = {
@@ -42,18 +42,18 @@ def compare_archive(
         or order.find_omitting(zxid, 0)
         or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid)
     ):
-        return ArchiveComparison(archive.name, "lost", zxid)
+        return ArchiveComparison(archive.name, zxid=zxid, is_history_continued=False)
     epoch, histories = last_epoch, order.find_histories(zxid)
     while epoch > get_epoch(zxid):
         if (history := histories.get(epoch)) is None or get_epoch(history.zxid) >= epoch:
-            return ArchiveComparison(archive.name, "undecided", zxid, epoch)
+            return ArchiveComparison(archive.name, zxid=zxid, unlinked_epoch=epoch)
         epoch = get_epoch(history.zxid)
     holders = {sid for sid, disk in disks.items() if _is_complete(disk) and disk.last_zxid >= zxid}
     is_shared = any(
         first.zxid <= zxid <= last.zxid for disk in disks.values() for first, last in disk.contiguous_ranges
     )
     is_kept = is_shared and not order.has_reused_numbers and order.members.is_quorum(frozenset(holders))
-    return ArchiveComparison(archive.name, "survived" if is_kept else "undecided", zxid)
+    return ArchiveComparison(archive.name, zxid=zxid, is_history_continued=is_kept or None)
 
 
 def _bound_commits(archive: EarlierArchive, disks: Mapping[int, DiskHistory]) -> Hex | None:

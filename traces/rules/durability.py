@@ -17,7 +17,8 @@ from zabcheck.traces.results.details.disks import (
     CommitOnTooFewDisks,
     RecordOfUnactivatedEpoch,
 )
-from zabcheck.traces.results.details.doubts import Doubt, SnapshotCoversGap, StaleDiskCopies
+from zabcheck.traces.results.details.doubts import Doubt, ExternalDoubt, SnapshotCoversGap, StaleDiskCopies
+from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import CommitOmittedByEpoch
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.commits import CommitTracker
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.rules.base import EventHandlers, ValidationContext
+    from zabcheck.traces.rules.base import ValidationContext
     from zabcheck.traces.rules.commits import Commit
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.initial_histories import InitialHistory
@@ -77,9 +78,6 @@ class DurabilityRule(Rule):
         # After `finish`: the omitted commits that replaced disks explain. They are lost, but through no server's fault.
         self.lost_with_disks: list[tuple[Commit, InitialHistory]] = []
 
-    def get_handlers(self) -> EventHandlers:
-        return {}
-
     def finish(self) -> None:
         """Check every committed transaction against the later epochs and every final history."""
         finals = self._disk_rule.get_final_histories()
@@ -94,6 +92,13 @@ class DurabilityRule(Rule):
         return self.replaced.is_spanned_by(finding) or (
             has_two_histories and len({event.server for event in finding.events}) > 1
         )
+
+    def find_config_doubt(self, finding: Finding) -> Doubt | None:
+        """Return a doubt about an activation's quorum if epoch numbers repeat, since zxids select the configuration."""
+        is_quorum = finding.kind is FindingKind.ACTIVATION_WITHOUT_QUORUM
+        if is_quorum and self.members.config_history and self.order.has_reused_numbers:
+            return ExternalDoubt("epoch numbers were reused, so the configuration of this epoch is unknown")
+        return None
 
     def is_discarded(self, zxid: int) -> bool:
         """Return whether a log, capture or disk shows a later epoch without this transaction."""

@@ -13,7 +13,9 @@ from zabcheck.cli.main import main
 from zabcheck.model.properties import GUARANTEE_LABELS
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import UNMODELED_SETTINGS
 from zabcheck.reports.text.status import describe_outcome
+from zabcheck.traces.results import guarantees
 from zabcheck.traces.results.advice import AdviceKind
+from zabcheck.traces.results.outcome import UncheckedGuarantee, UncheckedReason
 from zabcheck.traces.results.status import ProblemKind
 
 THREE = 3 << 32
@@ -336,6 +338,20 @@ def test_a_leader_that_a_reconfiguration_designates_does_not_start_from_its_old_
     """Five voters were reduced to server 3, which had last voted with an empty disk. Others lost their logs later."""
     outcome = validate(recordings / "designated-leader")
     assert (outcome.status, outcome.findings) == ("healthy", ())
+
+
+def test_a_reused_epoch_number_does_not_show_the_configuration(recordings):
+    """Two reconfigurations left the voters 1 and 5. Both were wiped, and established epoch 1 again."""
+    outcome = validate(recordings / "reconfigured-and-wiped")
+    assert (outcome.status, outcome.violates("ActivationSupport")) == ("data loss", False)
+    assert not outcome.holds("ActivationSupport")
+
+
+def test_the_released_names_of_the_reasons_remain():
+    assert (UncheckedGuarantee, UncheckedReason) == (
+        guarantees.UncheckedGuarantee,
+        guarantees.UncheckedReason,
+    )
 
 
 def test_a_log_may_begin_within_a_crash_loop(recordings):

@@ -85,8 +85,8 @@ def select_segments(logs: Sequence[Source], after: int, until: int | None = None
 
 def clip_runs(runs: Iterable[LogRun], first: int, last: int) -> list[LogSegment]:
     """Return the parts of the runs from ``first`` to ``last``, inclusive."""
-    segments = (LogSegment(run, max(run.first, first), min(run.last, last)) for run in runs)
-    return [segment for segment in segments if segment.first <= segment.last]
+    overlapping = (run for run in runs if run.first <= last and first <= run.last) if first <= last else ()
+    return [LogSegment(run, max(run.first, first), min(run.last, last)) for run in overlapping]
 
 
 def _read_payloads(source: Source, start: int) -> Iterator[tuple[int, bytes]]:
