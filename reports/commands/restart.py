@@ -14,7 +14,13 @@ from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
 from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
-from zabcheck.reports.text.restart import describe_disk, describe_doubts, describe_order, describe_risk
+from zabcheck.reports.text.restart import (
+    describe_disk,
+    describe_doubts,
+    describe_order,
+    describe_risk,
+    list_disk_assumptions,
+)
 from zabcheck.reports.tty.console import print_with_prefix
 from zabcheck.reports.tty.summary import ROWS, Field, Summary, choose_layout
 from zabcheck.traces.results.restart import DiskKind, DoubtKind
@@ -122,6 +128,8 @@ def _list_causes(restart: RestartResult) -> Iterator[Field]:
 def _list_caveats(result: RestartCheck) -> Iterator[Field]:
     restart, plan = result.restart, result.plan
     own = list_plan_assumptions(plan) if plan else []
+    if result.verdict == "holds":  # its premises stay on the screen, even if the plan needs fewer
+        own = [*dict.fromkeys([*list_disk_assumptions(restart, result.scope["release"]), *own])]
     is_undecided = result.verdict == "violated" and not (plan and plan.doubts)
     fields = {
         "Undecided": describe_doubts(restart.limitations, restart.disks) if is_undecided else "",

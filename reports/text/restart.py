@@ -264,6 +264,8 @@ def list_disk_assumptions(
     yield "no server served during or after collection"
     if result.only_myid:
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
+    if result.with_gzipped_logs:
+        yield f"the log.*.gz of {format_servers(result.with_gzipped_logs)} are compressed only in the recording"
     if result.has_unfinished_copy:
         yield "the disk or backup from which the ignored folders *.new-z* were copied is supplied"
     if result.without_myid:

@@ -23,6 +23,7 @@ from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
 from zabcheck.traces.restart.setup import check_addresses, check_setup, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
+from zabcheck.traces.restart.steps import get_server_name
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
@@ -216,6 +217,11 @@ class StoppedEnsemble:
             is_release_assumed=members.is_release_assumed,
             only_myid=tuple(
                 sid for sid, disk in self.found.items() if disk.kind is DiskKind.EMPTY and not disk.files
+            ),
+            with_gzipped_logs=tuple(
+                sid
+                for sid, disk in self.found.items()
+                if any(get_server_name(f.basename) != f.basename for f in disk.files)
             ),
             without_myid=tuple(
                 each.server for each in starting if self.found[each.server].kind is DiskKind.MISSING

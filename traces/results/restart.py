@@ -175,6 +175,8 @@ class RestartResult:
     """Remarks on the recording, such as the files that were ignored."""
     only_myid: tuple[int, ...] = ()
     """The servers that are assumed to have lost their data, because their folders have none."""
+    with_gzipped_logs: tuple[int, ...] = ()
+    """The servers whose transaction logs are assumed to be compressed only in the recording."""
     is_config_given: bool = False
     """Whether the caller's server list replaces those in the recording."""
     build: str | None = None

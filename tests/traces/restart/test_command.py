@@ -1,5 +1,6 @@
 """``zabcheck check restart``: its screen, its JSON, and the commands that open its trace."""
 
+import gzip
 import json
 import subprocess
 import sys
@@ -126,3 +127,21 @@ def test_the_gate_calls_the_option_recording(ensembles, capsys):
 def test_no_report_is_written_over_the_recording(ensembles, capsys):
     folder = ensembles / "lagging"
     assert run(capsys, folder, "--json", str(folder / "s1/version-2/log.100000001"))[0] == 2
+
+
+def test_a_pass_states_its_premises_although_the_plan_is_a_choice(tmp_path, capsys):
+    """If server 2 was restored from a backup, epoch 2 was established, and has discarded the tail of server 3."""
+    servers = [Server(zxids(1, 4), 2), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
+    status, text = run(capsys, write_ensemble(tmp_path / "r", servers))
+    assert status == 0
+    assert "a later epoch may have discarded" in (text := " ".join(text.split()))
+    assert "Assumes: no disk was restored" in text
+
+
+def test_a_gzipped_transaction_log_is_a_stated_premise(tmp_path, capsys):
+    log = write_ensemble(tmp_path / "r", [Server(zxids(1, 4), 1)] * 3) / "s2/version-2/log.100000001"
+    log.with_name(f"{log.name}.gz").write_bytes(gzip.compress(log.read_bytes()))
+    log.unlink()
+    status, text = run(capsys, tmp_path / "r")
+    assert status == 0
+    assert "log.*.gz of server 2 are compressed only in the recording" in " ".join(text.split())
