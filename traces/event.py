@@ -196,6 +196,8 @@ class Loaded(Base, tag="loaded"):
 
     zxid: Hex
     digest: int | None = None
+    skipped: int = 0
+    """The least number of transactions after the snapshot that the replay lacked."""
 
 
 class Looking(Base, tag="looking"):

@@ -8,7 +8,6 @@ from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, GUARANTEES, SECOND_GUARANTEE, UncheckedReason
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
-from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -113,7 +112,7 @@ def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
         yield str(change.epoch), "" if change.leader is None else str(change.leader), change.time, *verdicts
 
 
-def describe_archive(outcome: Outcome, archive: ArchiveComparison) -> str:
+def describe_archive(archive: ArchiveComparison) -> str:
     """Say whether the commits in an earlier archive have survived."""
     if archive.zxid is None:
         return f"undecided: {archive.name} has too few complete disks to show what was committed"
@@ -122,12 +121,14 @@ def describe_archive(outcome: Outcome, archive: ArchiveComparison) -> str:
         return f"everything that was {subject} has survived"
     if archive.verdict == "lost":
         return f"the later disks do not continue all that was {subject}"
-    if outcome.status is not Status.HEALTHY:
-        reason = "see the other problems"
-    elif archive.unlinked_epoch:
+    if archive.unlinked_epoch:
         reason = f"no file shows how epoch {archive.unlinked_epoch} began"
-    else:
+    elif not archive.is_history_continued:
         reason = "the later archive lacks the transaction logs since then"
+    elif not archive.is_tree_continued:
+        reason = "the earlier data trees differ, or no log leads from them to the later one"
+    else:
+        reason = "see the other problems"
     return f"undecided whether everything that was {subject} has survived: {reason}"
 
 

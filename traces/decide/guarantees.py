@@ -33,6 +33,7 @@ _UNPLACED_DOUBTS = {*SAFETY_DOUBTS}.difference(POSSIBLE_LOSSES) | {
     ProblemKind.BEHIND_ARCHIVE,
     ProblemKind.TREE_REPLACED,
     ProblemKind.RESTORED_IN_MEMORY,
+    ProblemKind.HISTORY_GAP,
 }
 _VERDICT_ORDER = ("violated", "holds", "undecided")
 
@@ -41,7 +42,8 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
     """Return the outcome with the verdicts that follow from all its evidence. Call this again after adding any.
 
     A guarantee with a finding keeps its verdict. Otherwise it holds if it holds at some leader change, no loss is
-    suspected, and it is not undecided at a full restart, where a restore of all servers would leave no sign.
+    suspected, and it is not undecided at a full restart, where a restore of all servers would leave no sign. The first
+    guarantee also needs the commits of an earlier archive to have survived.
     """
     outcome = _decide_archive(outcome)
     harmed = [name for name in GUARANTEES if _may_be_violated(name, outcome)]
@@ -55,7 +57,10 @@ def decide_guarantees(outcome: Outcome) -> Outcome:
             obstacles = [
                 each.verdicts[name] for each in undecided if each.is_full_restart or not holds_somewhere
             ]
-            holds = holds_somewhere and result.checked and not (obstacles or outcome.has_possible_loss)
+            is_doubted = outcome.has_possible_loss or (
+                name == FIRST_GUARANTEE and outcome.is_archive_undecided
+            )
+            holds = holds_somewhere and result.checked and not (obstacles or is_doubted)
             verdict = "holds" if holds else "not decidable"
             if verdict != "holds" and outcome.leader_changes is not None:
                 unchecked.append(_explain(name, obstacles, has_changes=bool(changes)))

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.earlier_archives import Archive
     from zabcheck.traces.ingest.recording import OpenRecording
-    from zabcheck.traces.results.replicas import PathDifference
+    from zabcheck.traces.results.replicas import ReplicaComparison
 
 
 def is_tree_continued(
@@ -40,7 +40,7 @@ def is_tree_continued(
         )
         compared = {each.server for each in trees.replicas}
         if newest.server in compared and len(compared) > 1:
-            return not any(_is_lost(each, newest.server) for each in trees.differences)
+            return _judge_differences(trees, newest.server)
         committed = (disk for disk in earlier if disk.snapshot_end <= disk.covered_or_logged_zxid <= zxid)
         older = max(committed, key=lambda disk: disk.last_zxid, default=None)
         if older and newest.is_sound and has_other_history(older, newest):
@@ -48,7 +48,14 @@ def is_tree_continued(
     return None
 
 
-def _is_lost(difference: PathDifference, server: int) -> bool:
-    """Return whether the server lacks a znode of some earlier tree, or has it as none of them does."""
-    is_changed = bool(difference.missing_on or {*difference.fields} - {"cversion", "pzxid"})
-    return server in difference.missing_on or (is_changed and (server,) in difference.groups)
+def _judge_differences(trees: ReplicaComparison, server: int) -> bool | None:
+    """Return whether the server's tree agrees with the earlier ones, or ``None`` if only with most of them."""
+    earlier = {each.server for each in trees.replicas} - {server}
+    sound, others = earlier.difference(trees.incomplete_servers) or earlier, set[int]()
+    for each in trees.differences:
+        if each.missing_on or {*each.fields} - {"cversion", "pzxid"}:
+            differing = sound.difference(*(group for group in each.groups if server in group))
+            if server in each.missing_on or 2 * len(differing) >= len(sound):
+                return False
+            others |= differing
+    return None if others or len(trees.differences) < trees.difference_count else True

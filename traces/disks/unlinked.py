@@ -65,7 +65,10 @@ def _list_missed(older: Disk, newer: Disk) -> Iterator[str]:
         if path in kept:
             later = new[path]
             is_changed = (later.mzxid, later.mtime) != (stat.mzxid, stat.mtime)
-            if is_changed and (later.mzxid <= stat.mzxid or wrap_int32(later.version - stat.version) <= 0):
+            # No field has the zxid of a setACL, so the newer disk must be past all that entered the older snapshot.
+            lacks_acl = wrap_int32(later.aversion - stat.aversion) < 0 and older.snapshot_end <= last <= end
+            is_behind = later.mzxid <= stat.mzxid or wrap_int32(later.version - stat.version) <= 0
+            if lacks_acl or (is_changed and is_behind):
                 yield path
         # Before ZOOKEEPER-3145, the end of a session may leave no pzxid. A cversion counts only the creates.
         elif (parent := get_parent_path(path)) in kept and not stat.ephemeral_owner:

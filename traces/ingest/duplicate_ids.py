@@ -149,7 +149,8 @@ def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
         raise UsageError(
             f"'{folders[0]}' and '{folders[1]}' both belong to server {sid}, so the input contains several recordings",
             hint="pass the directory of one recording, or one directory per recording with --each; to compare "
-            "archives of one ensemble, pass exactly two, each with dated probes of its servers",
+            "archives of one ensemble, pass exactly two, each with dated probes; some server must "
+            "have the same id and address in both",
         )
 
 

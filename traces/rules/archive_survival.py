@@ -23,10 +23,12 @@ def compare_archive(
     disks: Mapping[int, DiskHistory],
     order: EpochOrder,
     last_epoch: int,
+    served_zxid: int,
 ) -> ArchiveComparison:
     """Follow the initial histories back from the last epoch to the last transaction that may have been committed.
 
     The disk rule compares the records that a copy shares with a disk, so a shared record excludes a reused zxid.
+    ``served_zxid`` is that of the leader's probe in the later archive, or 0.
     """
     earlier = {each.server: each for each in copies if each.image.track in archive.tracks}
     if (zxid := _bound_commits(archive, earlier)) is None:
@@ -39,6 +41,7 @@ def compare_archive(
     is_reused = any(epoch == own and sid != other for epoch, sid in archive.leaders for own, other in leaders)
     if (
         is_reused
+        or 0 < served_zxid < archive.probed_zxid
         or order.find_omitting(zxid, 0)
         or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid)
     ):

@@ -71,6 +71,8 @@ class LeaderChanges(Rule):
         """Return the established epochs that the logs or the disks show, in order."""
         order, shown = self._order, set[int]()
         if not order.has_reused_numbers:  # a disk does not show to which use of a number its records belong
+            archive = self.context.inventory.earlier_archive
+            shown |= {epoch for epoch, _ in archive.leaders} if archive else set()
             for disk in self._disk_rule.get_final_histories().values():
                 zxids = (*(last.zxid for _, last in disk.contiguous_ranges), *disk.snapshot_zxids)
                 shown |= {get_epoch(zxid) for zxid in zxids if get_counter(zxid)}
@@ -92,7 +94,7 @@ class LeaderChanges(Rule):
             omits_proposal = epoch.number in with_omission
             verdicts = {
                 FIRST_GUARANTEE: self._weigh_commits(previous, epoch, history, omits_proposal=omits_proposal),
-                SECOND_GUARANTEE: self._weigh_comparisons(epoch),
+                SECOND_GUARANTEE: self._weigh_comparisons(previous, epoch, history),
             }
             for name in GUARANTEES:
                 if epoch in violated[name]:
@@ -142,13 +144,19 @@ class LeaderChanges(Rule):
         """The first epoch that is known to have started with a commit."""
         return min((each.start for each in self.context.get_compared_epochs(FIRST_GUARANTEE)), default=inf)
 
-    def _weigh_comparisons(self, epoch: Epoch) -> ChangeVerdict:
+    def _weigh_comparisons(
+        self, previous: Epoch, epoch: Epoch, history: InitialHistory | None
+    ) -> ChangeVerdict:
         if any(missing := self._find_missing_files(SECOND_GUARANTEE)):
             return ChangeVerdict("undecided", UncheckedReason.MISSING_EVIDENCE, missing)
-        if any(epoch.number in each for each in self.context.get_compared_epochs(SECOND_GUARANTEE)):
+        if not any(epoch.number in each for each in self.context.get_compared_epochs(SECOND_GUARANTEE)):
+            reason = UncheckedReason.NO_COMPARISON if epoch.activation else UncheckedReason.UNLOGGED_ELECTION
+            return ChangeVerdict("undecided", reason)
+        if _has_event_file(epoch) or self._excludes_other_epochs(
+            previous, epoch.number, history.zxid if history else UNSET
+        ):
             return ChangeVerdict("holds")
-        reason = UncheckedReason.NO_COMPARISON if epoch.activation else UncheckedReason.UNLOGGED_ELECTION
-        return ChangeVerdict("undecided", reason)
+        return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
 
     def _weigh_commits(
         self, previous: Epoch, epoch: Epoch, history: InitialHistory | None, *, omits_proposal: bool
@@ -190,14 +198,22 @@ class LeaderChanges(Rule):
         if history.epoch == previous.number + 1 and is_included(
             self.witnesses.find_leaders_vote(previous.number)
         ):
-            return True
+            return self._excludes_other_epochs(previous, history.epoch, history.zxid)
         # A server that has restarted may have got another server list. The previous leader's log shows the old quorum.
         votes = self.witnesses.find_votes(history.epoch, allows_restart=bool(previous.supporters))
-        included = {sid for sid, vote in votes.items() if is_included(vote)}
+        return self._meets_every_quorum(
+            {sid for sid, vote in votes.items() if is_included(vote)}, previous, history.zxid
+        )
+
+    def _excludes_other_epochs(self, previous: Epoch, epoch: int, zxid: int) -> bool:
+        """Return whether the logs would show an epoch before this one that a quorum has lost with its disks."""
+        return self._meets_every_quorum(self.witnesses.list_covered(epoch), previous, zxid)
+
+    def _meets_every_quorum(self, sids: set[int], previous: Epoch, zxid: int) -> bool:
         servers = previous.members.union(
             previous.voters or (), self.members.sids, self.context.histories.servers
         )
-        return bool(included) and not order.is_quorum(previous, servers - included, history.zxid)
+        return bool(sids) and not self._order.is_quorum(previous, servers - sids, zxid)
 
 
 def _has_event_file(epoch: Epoch) -> bool:

@@ -45,7 +45,8 @@ class Service:
     has_ended: bool = False
     vote: int | None = None  # the zxid with which the same process then voted
     has_restart: bool = False
-    has_gap: bool = False
+    has_gap: bool = False  # whether lines may be missing, as at a rotation before a start
+    lacks_lines: bool = False  # whether they are known to be
 
 
 class Witnesses(Rule):
@@ -55,7 +56,7 @@ class Witnesses(Rule):
         super().__init__(context)
         self._disk_rule, self._order = disk_rule, order
         self._services: dict[int, list[Service]] = defaultdict(
-            lambda: [Service(0, has_ended=True, has_gap=True)]
+            lambda: [Service(0, has_ended=True, has_gap=True, lacks_lines=True)]
         )
         self._led: dict[int, Service] = {}  # by epoch, the service of its leader
         self._found_leader: set[int] = set()  # in their current elections
@@ -126,7 +127,7 @@ class Witnesses(Rule):
     def _on_missing(self, event: Missing) -> None:
         if event.server in self._services and event.track == self.context.gaps.log_tracks.get(event.server):
             last = self._get_last(event)
-            last.has_ended = last.has_gap = True
+            last.has_ended = last.has_gap = last.lacks_lines = True
 
     @cached_property
     def _passages(self) -> defaultdict[int, list[tuple[int, Service, Service]]]:
@@ -154,6 +155,10 @@ class Witnesses(Rule):
             for sid, before, _ in self._passages[epoch]
             if before.vote is not None and not before.has_gap and (allows_restart or not before.has_restart)
         }
+
+    def list_covered(self, epoch: int) -> set[int]:
+        """Return the servers whose logs reach from their last service before an epoch to their next one."""
+        return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
 
     def find_leaders_vote(self, epoch: int) -> int | None:
         """Return the zxid with which the leader of an epoch left it."""

@@ -197,11 +197,14 @@ def test_survival_needs_the_disks_of_both_archives(recordings, removed, tmp_path
     ("name", "status", "verdict"),
     [
         ("rolled-back", "inconclusive", "lost"),  # by the admin command `restore`, while the logs continue
-        ("restored-in-memory", "inconclusive", "undecided"),  # the same, before any server has saved it
+        ("restored-in-memory", "inconclusive", "lost"),  # the same, before any server has saved it
+        ("restored-unlogged", "inconclusive", "lost"),  # likewise, and only the probes show it
+        ("wrong-replica-spread", "inconclusive", "lost"),  # the tree of a minority has replaced the others
+        ("purged-acl", "inconclusive", "lost"),  # a restore undid five setACL, and the logs were purged
         ("empty-snapshots", "inconclusive", "lost"),  # two servers got a snapshot.0, without digests
         ("second-leader", "inconclusive", "lost"),  # after a wipe, another server led the same epoch
         ("wiped-and-purged", "inconclusive", "lost"),  # no record of the first history has a counterpart
-        ("purged", "healthy", "undecided"),
+        ("purged", "inconclusive", "undecided"),
         ("stopped", "outage", "survived"),
     ],
 )
@@ -209,10 +212,34 @@ def test_survival_needs_the_trees_too(recordings, name, status, verdict, capsys)
     inputs = [str(recordings / name / each) for each in ("before", "after")]
     outcome = validate(inputs)
     assert (outcome.status, outcome.earlier_archive.verdict) == (status, verdict)
-    if status == "inconclusive":
+    assert not outcome.holds("P1s") or verdict == "survived"
+    if verdict == "lost":
         assert "holds" not in {*list_verdicts(outcome).values(), *list_verdicts(outcome, "P2").values()}
     main(["validate", *inputs])
     assert "Archive:" in capsys.readouterr().out
+
+
+def test_an_undecided_archive_is_no_pass(recordings):
+    """All servers were restored, and purged their logs. Later writes hide the loss, and a rolling restart follows."""
+    outcome = validate([recordings / "purged-restore/before", recordings / "purged-restore/after"])
+    assert (outcome.status, outcome.earlier_archive.verdict) == ("inconclusive", "undecided")
+    assert (list_verdicts(outcome), outcome.holds("P1s")) == ({2: "undecided", 3: "holds"}, False)
+    assert "The earlier archive's commits are not confirmed" in format_screen(outcome)
+
+
+@pytest.mark.parametrize("name", ["hidden-epoch", "returned-write"])
+def test_a_quorum_whose_logs_begin_later_may_hide_an_epoch(recordings, name):
+    """While leader 3 was frozen, the others established epoch 2. They were wiped or restored, and 3 led it again."""
+    outcome = validate(recordings / name / "after")
+    assert list_verdicts(outcome) == list_verdicts(outcome, "P2") == {2: "undecided"}
+
+
+def test_a_replay_of_too_few_transactions_is_a_gap(recordings):
+    """Without digests, server 3 started from an old snapshot after a purge. Its tree then replaced the others."""
+    outcome = validate(recordings / "short-replay/after")
+    assert (outcome.status, list_kinds(outcome)) == ("inconclusive", [ProblemKind.HISTORY_GAP])
+    assert "holds" not in list_verdicts(outcome).values()
+    assert "lacks at least 74 of the transactions" in outcome.problems[0].detail
 
 
 def test_a_server_that_ran_alone_may_have_committed_all_that_it_has(recordings):

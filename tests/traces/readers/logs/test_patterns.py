@@ -17,7 +17,6 @@ from zabcheck.traces.event import (
     EpochSet,
     FirstProposal,
     Hex,
-    Loaded,
     LogFileOpened,
     LoggedAgain,
     NewleaderAcked,
@@ -100,7 +99,10 @@ LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("Learner$LeaderConnector", ("Unexpected exception, retries exceeded. tries=3, remaining init limit=1, connecting "
      "to zk-1/10.0.0.2:2888"), MessageKind.CONNECT_FAILED, {"address": "10.0.0.2:2888", "is_quorum_port": True}),
     ("QuorumPeer", "Unable to load database on disk", MessageKind.START_REFUSED, {}),
-    ("ZKDatabase", "Snapshot loaded in 292 ms, highest zxid is 0x1000000d1, digest is 1371985504", Loaded,
+    ("FileSnap", "Reading snapshot /data/version-2/snapshot.10000004d.gz", MessageKind.READING_SNAPSHOT,
+     {"zxid": Hex(0x10000004D)}),
+    ("FileTxnSnapLog", "90 txns loaded in 44 ms", MessageKind.REPLAYED, {"count": 90}),
+    ("ZKDatabase", "Snapshot loaded in 292 ms, highest zxid is 0x1000000d1, digest is 1371985504", MessageKind.LOADED,
      {"zxid": Hex(0x1000000D1), "digest": 1371985504}),
     ("QuorumPeer", ("currentEpoch not found! Creating with a reasonable default of 0. This should only happen when you "
      "are upgrading your installation"), EpochSet, {"epoch": Hex(0)}),
