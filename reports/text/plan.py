@@ -78,7 +78,7 @@ def _summarize_change(step: Step, servers: str) -> str:
     operations = step.operations
     if step.kind is StepKind.TRUNCATE:
         is_copy = any(each.is_partial for each in operations)
-        return f"on {servers}, cut off {'the records that are repeated or torn' if is_copy else 'the torn last record'}"
+        return f"on {servers}, cut off the {'repeated or damaged records' if is_copy else 'torn last record'}"
     if step.kind is StepKind.MOVE_FILES:
         parts = {
             "move the faulty files out of version-2": any(each.files for each in operations),

@@ -36,7 +36,7 @@ def list_commands(step: Step) -> list[str | None]:
     """Return the command of each operation, if one suffices. The renames that replace a disk share one."""
     return [
         _format_replacement([other for other in step.operations if other.server == each.server])
-        if each.checksum
+        if step.kind is StepKind.SET_ASIDE and each.checksum
         else format_command(step.kind, each)
         for each in step.operations
     ]
@@ -44,6 +44,14 @@ def list_commands(step: Step) -> list[str | None]:
 
 def format_command(kind: StepKind, operation: Operation) -> str | None:
     path, target = quote(operation.path), quote(operation.target or "")
+    if kind is StepKind.TRUNCATE and operation.checksum:
+        # A server that has started since may have written a new log with this name.
+        return (
+            f'(f={path}; [ ! -e "$f" ] || [ $(wc -c <"$f") = {operation.size} ] && exit;'
+            f' sha256sum <"$f" | grep -q ^{operation.checksum}'
+            f' || {{ echo "$f has changed: get a new plan" >&2; exit 1; }};'
+            f' truncate -s {operation.size} "$f")'
+        )
     if kind is StepKind.TRUNCATE:
         return f"truncate -c -s {operation.size} {path}"
     if kind is StepKind.MOVE_FILES:

@@ -88,6 +88,10 @@ _DOUBTS = {
         "supply a backup whose snapshot has it or precedes it; to give it up, leave out the log that creates it",
     ),
     DoubtKind.GAP: ("a start of {servers} would skip transactions", _RESTORE),
+    DoubtKind.UNLINKED_LOGS: (
+        "the logs of {servers} may skip transactions, which a lagging server would then not get",
+        "copy the data of the newest server to each lagging one",
+    ),
     DoubtKind.UNSEEN_COMMITS: (
         "commits may exist only in the files of {servers} that are missing or damaged",
         "supply every dataDir and dataLogDir, or a backup of those files",

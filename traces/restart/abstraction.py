@@ -110,6 +110,13 @@ class Abstraction:
             if self.histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
         }
 
+    def find_skipping_logs(self, starting: Sequence[Disk]) -> tuple[int, ...]:
+        """Return the servers whose DIFF may omit transactions that no range stands for (ZOOKEEPER-2846)."""
+        learners = starting if self._members.switches.sends_log else ()
+        return tuple(
+            disk.server for disk in starting if any(self._ranges.may_skip(disk, each) for each in learners)
+        )
+
     def build_bounds(self, starting: Sequence[Disk]) -> dict[str, Any]:
         """Return the fields of the `RestartScope` in which the servers of ``starting`` start."""
         members, disks = self._members, self._disks.values()

@@ -7,7 +7,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
 from zabcheck.traces.disks.gaps import mark_gap
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
+    from zabcheck.traces.readers.disks.log_index import LogRun
 
 
 class LogChain:
@@ -133,9 +134,16 @@ class LogChain:
             return log, next(
                 (cut for cut in (*owner.cuts, owner.cut) if cut and cut[0] == log.basename), None
             )
-        size = next(islice(TxnLogReader(log), run.index + end.last - run.first + 1, None))[0]
-        with log.open() as stream:
-            return source_from_bytes(log.name, stream.read(size)), (log.basename, size)
+        return _cut_after(run, end.last)
+
+
+def _cut_after(run: LogRun, zxid: int) -> tuple[Source, tuple[str, int]]:
+    """Return the log of a run up to one of its records, with its name and its new size."""
+    log = run.source
+    offset, _, payload = next(islice(TxnLogReader(log), run.index + zxid - run.first, None))
+    size = offset + RECORD_PREFIX.size + len(payload) + 1  # a record ends with a marker byte
+    with log.open() as stream:
+        return source_from_bytes(log.name, stream.read(size)), (log.basename, size)
 
 
 def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]) -> Disk | None:
@@ -159,3 +167,15 @@ def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], b
             yield older
             if not start:
                 return  # no snapshot is better than that of the empty tree
+
+
+def cut_before_damage(reader: DiskReader, disk: Disk) -> Disk | None:
+    """Return a sound disk with the snapshot and the records that precede a corrupt record or a gap, if there is one."""
+    if not ((end := disk.recovery.last_readable) and disk.snapshot) or disk.recovery.damage:
+        return None
+    runs = [run for run in disk.runs if run.first <= end]
+    last = dict(_cut_after(run, min(run.last, end)) for run in runs[-1:])
+    logs = [*dict.fromkeys(run.source for run in runs if run.source is not runs[-1].source), *last]
+    epochs = [file for file in disk.files if file.basename in EPOCH_FILES]
+    part = reader.read_repaired(disk.server, [disk.snapshot, *logs, *epochs], DiskKind.COPIED)
+    return replace(part, cuts=tuple(last.values()), is_combined=True) if part.is_sound else None

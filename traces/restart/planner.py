@@ -46,6 +46,7 @@ DISK_DOUBTS = (
     DoubtKind.DAMAGED_TREE,
     DoubtKind.LOST_CREATE,
     DoubtKind.GAP,
+    DoubtKind.UNLINKED_LOGS,
     DoubtKind.NO_QUORUM,
     DoubtKind.UNMODELED_SETTING,
     DoubtKind.DIFFERENT_DATA,

@@ -292,7 +292,10 @@ class StoppedEnsemble:
             # The name of a disk's invalid snapshot is weighed by `list_limitations`.
             zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
             zxid = max(zxid, self.unlogged_zxid * (disk.snapshot_end == self.unlogged_zxid))
-            if not (zxid > disk.last_zxid or disk.recovery.resumes_at):
+            skips_records = (
+                disk.recovery.resumes_at or 0 < (disk.recovery.last_readable or 0) < disk.last_zxid
+            )
+            if not (zxid > disk.last_zxid or (skips_records and not disk.repaired)):
                 continue
             epoch, whole = get_epoch(zxid), (each for each in self.at_stake if each.is_whole)
             is_read = any(zxid <= each.last_zxid for each in readable if get_epoch(each.last_zxid) == epoch)
@@ -337,6 +340,8 @@ class StoppedEnsemble:
                 )
                 break
         yield from self._list_lost_creates(self.list_starting(disks))
+        if skipping := abstraction.find_skipping_logs(self.list_starting(disks)):
+            yield Doubt(DoubtKind.UNLINKED_LOGS, skipping)
         if (probed := max(self.epochs.probed_commits, default=0)) > self.last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
         yield from list_unread_data(self.recording)

@@ -87,6 +87,12 @@ class Ranges:
         """Return whether no log shows if the snapshot has a transaction."""
         return get_epoch(zxid) < min(self._snapshots[disk].last_by_epoch)
 
+    def may_skip(self, disk: Disk, learner: Disk) -> bool:
+        """Return whether a log has the learner's last zxid, and goes on with an epoch whose predecessor is unknown."""
+        starts = (disk.covered_zxid + 1, *(run.first for run in disk.runs))
+        epochs = {get_epoch(zxid) for zxid in starts if get_counter(zxid) == 1} - self._linked_epochs
+        return _is_logged(disk, learner.last_zxid) and max(epochs, default=0) > learner.current_epoch
+
     def list_history(self, disk: Disk) -> Sequence[Txn]:
         """Return the ranges that a server loads from a disk."""
         return self.build_files(disk, Files).restore().log.txns

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from itertools import islice, product
+from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.disks.unlinked import have_same_beginning
-from zabcheck.traces.restart.combined import combine, list_older_disks
+from zabcheck.traces.restart.combined import combine, cut_before_damage, list_older_disks
 from zabcheck.traces.restart.lost_znodes import list_lacking
 
 if TYPE_CHECKING:
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 
 
 def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
-    """Return the sound disks and copies, and sound snapshots with the logs whose end only another tree has."""
+    """Return the sound disks and copies, and for each other end, the most that a sound snapshot and logs give."""
     supplied = [*ensemble.repaired.values(), *ensemble.copies.folders]
     # A what-if option may have removed files that an older disk needs.
     names = {file.name for disk in supplied for file in disk.files}
-    older = (disk for disk in ensemble.older if names.issuperset(file.name for file in disk.files))
+    better = (disk for disk in ensemble.older if names.issuperset(file.name for file in disk.files))
     disks = [
-        disk for disk in (*ensemble.repaired.values(), *ensemble.copies.needed, *older) if disk.last_zxid
+        disk for disk in (*ensemble.repaired.values(), *ensemble.copies.needed, *better) if disk.last_zxid
     ]
     newest = sorted(disks, key=lambda disk: (not disk.is_sound, -disk.snapshot_zxid, -disk.last_zxid))
     spare = [copy for copy in ensemble.copies.folders if not ensemble.found[copy.server].recovery.damage]
@@ -42,7 +42,8 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
                 equals.append(combined)
                 sources.append(combined)
         if not equals:
-            sources += islice(list_older_disks(ensemble.reader, disk, supplied, disk.last_zxid), 1)
+            older = list_older_disks(ensemble.reader, disk, supplied, disk.last_zxid)
+            sources += filter(None, [next(older, None) or cut_before_damage(ensemble.reader, disk)])
     # A fuzzy snapshot has a consistent tree only with the records up to its end.
     ends = [disk.last_zxid for disk in sources]
     return [

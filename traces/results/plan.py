@@ -45,6 +45,7 @@ class Operation:
     """For `StepKind.SET_ASIDE`: that of the server's copies, which must match before any folder is renamed.
 
     It begins the SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line.
+    For `StepKind.TRUNCATE` of a file that a server reads, it begins the SHA-256 that the file must still have.
     """
     max_epoch: int | None = None
     """With `checksum`: a higher ``currentEpoch`` shows that the server has run since, and prevents the renames."""

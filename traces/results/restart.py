@@ -126,6 +126,7 @@ class DoubtKind(StrEnum):
     LOST_ZNODES = "lost znodes"
     LOST_CREATE = "lost create"
     GAP = "gap"
+    UNLINKED_LOGS = "unlinked logs"
     UNKNOWN_VOTERS = "unknown voters"
     CANNOT_START = "cannot start"
     UNSEEN_COMMITS = "unseen commits"

@@ -292,3 +292,32 @@ def test_the_logs_of_a_quorum_show_a_gap_that_no_version_does(tmp_path):
     second = create_nodes(leader, "/b", "/c")
     write_parts(tmp_path, leader, (0, first, [lost], second[:1]), (0, first, [lost]), (0, first, second))
     assert carry_out(tmp_path) == [get_data(leader)] * 3
+
+
+@pytest.mark.parametrize("written", [zxids(3, 4), []], ids=["busy", "idle"])
+def test_no_diff_comes_from_a_log_that_may_skip_an_epoch(written, tmp_path):
+    """Servers 2 and 3 got epoch 2 by SNAP. Each would send server 1 only the records that its log has."""
+    leader = Server(SOME + written, 3, snapshot_zxid=3 << 32)
+    result = check(write_ensemble(tmp_path, [Server(SOME, 1), leader, leader]))
+    doubts = [each.kind for each in result.restart.limitations]
+    assert (result.verdict, doubts) == ("incomplete", ["unlinked logs"])
+    assert [step.servers for step in result.plan.procedure.steps if step.kind == "copy"] == [(1,)]
+
+
+@pytest.mark.parametrize(("damage", "kept"), [("second log", 6), ("last log", 10), ("deleted", 8)])
+def test_the_fallback_keeps_the_records_before_the_damage(damage, kept, tmp_path):
+    """Only server 3 has more than the first log. The third record of a log is corrupt, or the third log is gone."""
+    written = create_nodes(leader := Leader(), *(f"/n{number:02}" for number in range(16)))
+    logs = [written[:4], written[4:8], written[12:] if damage == "deleted" else written[8:]]
+    write_parts(tmp_path, leader, (0, logs[0]), (0, logs[0]), (0, *logs))
+    for log in (tmp_path / "s3/version-2").glob("log.*") if damage != "deleted" else ():
+        log.write_bytes(log.read_bytes().replace(b"/n%02d" % kept, b"/bad"))
+    for path in tmp_path.glob("*/zoo.cfg"):
+        path.write_text(format_config((1, 2, 3)).replace("/data", "."))
+    plan, homes = serialize_plan(check(tmp_path).plan), {sid: tmp_path / f"s{sid}" for sid in (1, 2, 3)}
+    (fallback,) = plan["choices"]
+    assert plan["doubts"]
+    assert int(fallback["loss"]["after"], 16) == written[kept - 1]
+    for step in fallback["steps"]:
+        change_files(step, homes)
+    assert {Image(home.glob("version-2/*")).last for home in homes.values()} == {written[kept - 1]}

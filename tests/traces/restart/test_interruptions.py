@@ -161,3 +161,22 @@ def test_a_repeated_repair_leaves_a_new_log_with_the_same_name(homes):
     log.write_bytes(b"commits")
     change_files(repair, homes)
     assert log.read_bytes() == b"commits"
+
+
+def test_a_truncation_spares_a_later_log_with_the_same_name(tmp_path):
+    """A server writes the log of a torn first record again, once it has received that transaction."""
+    name, whole = f"log.{ALL[len(SOME)]:x}", encode_log(ALL[len(SOME) :])
+    record = encode_log([ALL[len(SOME)]])
+    torn = Server(SOME, 1, files={name: record[:30] + bytes(4) + record[34:]})
+    write_ensemble(
+        tmp_path, [torn, Server(ALL, 1), Server(ALL, 1)], CONFIG.replace(DATA, ".").replace(LOGS, ".")
+    )
+    (step,) = (each for each in serialize_plan(check(tmp_path).plan)["steps"] if each["kind"] == "truncate")
+    log, homes = tmp_path / "s1/version-2" / name, {1: tmp_path / "s1"}
+    change_files(step, homes)
+    change_files(step, homes)
+    assert log.read_bytes() == whole[:16]
+    log.write_bytes(whole)
+    with pytest.raises(subprocess.CalledProcessError):
+        change_files(step, homes)
+    assert log.read_bytes() == whole
