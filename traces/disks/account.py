@@ -114,6 +114,14 @@ class Disk:
         return Link(self.covered_or_logged_zxid, start + 1, is_certain=False) if is_idle else None
 
     @property
+    def possible_epoch(self) -> int:
+        """The last epoch that the server may have joined, also by the names of unreadable files."""
+        directory = self.directory
+        named = (*(log.zxid for log in directory.logs), *(each.event.zxid for each in directory.snapshots))
+        is_known = isinstance(directory.epochs.get(CURRENT_EPOCH), int)
+        return max([self.current_epoch if is_known else self.accepted_epoch, *map(get_epoch, named)])
+
+    @property
     def is_as_found(self) -> bool:
         return self.kind not in (DiskKind.WIPED, DiskKind.RESTORED, DiskKind.COPIED)
 

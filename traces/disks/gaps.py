@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import lru_cache
+from heapq import nsmallest
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
 
 # The records of an epoch in which versions are compared. They are decoded in Python.
 MAX_COMPARED_RECORDS = 10_000
+# The possible ends of an epoch for which a tree is built.
+MAX_ENDS = 12
 
 
 def mark_gaps(disks: Mapping[int, Disk], replicas: ReplicaComparison) -> dict[int, Disk]:
@@ -70,7 +74,9 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
     invalid = [each.zxid for each in finished if not each.valid and disk.snapshot_zxid < each.zxid < after]
     has_more = any(_ends_epoch_later(other, before, after) for other in others)
-    has_more = has_more or bool(disk.mismatch and any(_fits_digest(o, disk, before, after) for o in others))
+    has_more = has_more or bool(
+        disk.mismatch and any(find_end_by_digest(o, disk, after) > before for o in others)
+    )
     ends = {
         link.before
         for other in others
@@ -108,14 +114,27 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
     return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
 
 
-def _fits_digest(other: Disk, disk: Disk, before: int, after: int) -> bool:
-    """Return whether the disk's record ``after`` has the digest that results from the later tree of the other."""
-    if other.is_sound and before < other.last_zxid < after:
-        own = clip_runs(other.runs, other.snapshot_zxid + 1, other.last_zxid)
-        with suppress(UnreadableError):
-            (tree,) = build_trees(TreeInput(other.snapshot, [*own, *clip_runs(disk.runs, after, after)]))
-            return tree.excess == 0
-    return False
+@lru_cache(maxsize=8)
+def find_end_by_digest(earlier: Disk, disk: Disk, after: int) -> int:
+    """Return the transaction of an earlier disk that the digest of the disk's record ``after`` continues, or 0."""
+    start, last, record = earlier.snapshot_zxid, earlier.last_zxid, clip_runs(disk.runs, after, after)
+
+    def compute_excess(end: int) -> int | None:
+        segments = [*clip_runs(earlier.runs, start + 1, end), *record]
+        return build_trees(TreeInput(earlier.snapshot, segments))[0].excess
+
+    with suppress(UnreadableError):
+        excess = compute_excess(last) if earlier.is_sound and 0 < last < after and record else None
+        if not (excess and earlier.digests.digest):
+            return last if excess == 0 else 0
+        # A digest is a sum over the znodes, so the record adds nearly the same amount without a discarded tail.
+        wanted = earlier.digests.digest - excess
+        tail = read_segments(clip_runs(earlier.runs, max(start, last - MAX_COMPARED_RECORDS), last - 1))
+        distances = (
+            (abs((decode_txn(each, "a transaction").digest or 0) - wanted), -zxid) for zxid, each in tail
+        )
+        return next((-end for _, end in nsmallest(MAX_ENDS, distances) if compute_excess(-end) == 0), 0)
+    return 0
 
 
 def _has_applied_between(disk: Disk, before: int, after: int) -> bool:

@@ -10,7 +10,7 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
-from zabcheck.traces.disks.gaps import mark_gap
+from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.restart.doubts import compare_logs
@@ -57,7 +57,10 @@ class LogChain:
         self._guesses = {
             after: before
             for after in starts - self._before.keys()
-            if (before := max((run.last for run in runs if run.last < after), default=0))
+            if (
+                before := (guess_from and find_end_by_digest(guess_from, holder, after))
+                or max((run.last for run in runs if run.last < after), default=0)
+            )
         }
         self._before |= self._guesses
         self.segments = list(self._walk()) if base in self._disks else []  # the last one first
@@ -169,13 +172,19 @@ def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], b
                 return  # no snapshot is better than that of the empty tree
 
 
-def cut_before_damage(reader: DiskReader, disk: Disk) -> Disk | None:
-    """Return a sound disk with the snapshot and the records that precede a corrupt record or a gap, if there is one."""
-    if not ((end := disk.recovery.last_readable) and disk.snapshot) or disk.recovery.damage:
-        return None
-    runs = [run for run in disk.runs if run.first <= end]
-    last = dict(_cut_after(run, min(run.last, end)) for run in runs[-1:])
-    logs = [*dict.fromkeys(run.source for run in runs if run.source is not runs[-1].source), *last]
-    epochs = [file for file in disk.files if file.basename in EPOCH_FILES]
-    part = reader.read_repaired(disk.server, [disk.snapshot, *logs, *epochs], DiskKind.COPIED)
-    return replace(part, cuts=tuple(last.values()), is_combined=True) if part.is_sound else None
+def list_prefixes(reader: DiskReader, disk: Disk) -> Iterator[Disk]:
+    """Yield the disk without the records after each corrupt record, gap or end of an epoch, the longest first."""
+    starts, damaged = (
+        {run.first for run in disk.runs},
+        {log.name for log in disk.directory.logs if log.damage},
+    )
+    others = [file for file in disk.files if file.basename in EPOCH_FILES or file is disk.snapshot]
+    for count, run in reversed([*enumerate(disk.runs)]):
+        is_end = run is disk.runs[-1] and run.source.basename not in damaged
+        if not (is_end or run.last + 1 in starts or disk.recovery.damage):
+            log, cut = _cut_after(run, run.last)
+            earlier = dict.fromkeys(
+                each.source for each in disk.runs[:count] if each.source is not run.source
+            )
+            part = reader.read_repaired(disk.server, [*others, *earlier, log], DiskKind.COPIED)
+            yield replace(part, cuts=(cut,), is_combined=True)

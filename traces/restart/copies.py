@@ -59,7 +59,7 @@ class Copies:
     """The copies in a recording, compared with the servers' disks and backups."""
 
     def __init__(self, folders: Mapping[Disk, str], disks: Sequence[Disk], epochs: Epochs) -> None:
-        self.folders = folders
+        self.folders, self._disks = folders, disks
         self._newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
         # The results of `_put_back`, unless a later transaction suggests that they are only an older backup.
         self.completed = {
@@ -75,17 +75,21 @@ class Copies:
             self._classify(copy, disks, epochs)
 
     def find_joined_epoch(self, disk: Disk) -> int:
-        """Return the ``currentEpoch`` of a disk, also if a repair has moved that file into a folder without data."""
-        has_file = disk in self.folders or any(file.basename == CURRENT_EPOCH for file in disk.files)
-        moved = (copy for copy in self.folders if copy.server == disk.server and not copy.last_zxid)
-        return max(each.current_epoch for each in (disk, *(() if has_file else moved)))
+        """Return the ``currentEpoch`` of a disk or a copy, also if that file was moved away or was left behind."""
+        if any(file.basename == CURRENT_EPOCH for file in disk.files):
+            return disk.current_epoch
+        if disk in self.folders:
+            others = [each for each in self._disks if get_epoch(each.last_zxid) <= disk.current_epoch]
+        else:
+            others = [copy for copy in self.folders if not copy.last_zxid]
+        return max(each.current_epoch for each in (disk, *others) if each.server == disk.server)
 
     def list_loggers(self, zxid: int) -> set[int]:
         """Return the servers that have logged a transaction, according to their copies."""
         return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
-        ranges = Ranges([*disks, copy])
+        ranges, epoch = Ranges([*disks, copy]), self.find_joined_epoch(copy)
 
         def is_contradicted(disk: Disk) -> bool:
             """Return whether a disk lacks writes of the copy that the ranges do not show."""
@@ -107,7 +111,7 @@ class Copies:
             self.needed += [copy] * (
                 copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
             )
-        elif not holders and epochs.is_established_after(copy.current_epoch, later):
+        elif not holders and epochs.is_established_after(epoch, later):
             self.omitted.append(copy)
         else:
             self.needed.append(copy)

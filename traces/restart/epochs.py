@@ -42,15 +42,14 @@ class Epochs:
         self.last_with_lost_disk = max((state.epoch for state in lost), default=-1)
 
     def find_last_joined(self, disks: Iterable[Disk]) -> int:
-        """Return the highest ``currentEpoch`` that some server has had."""
+        """Return the highest ``currentEpoch`` that some server may have had."""
         logged = (state.persisted_epoch for state in self._states)
-        return self._select_last(*logged, *(disk.current_epoch for disk in disks))
+        return self._select_last(*logged, *(disk.possible_epoch for disk in disks))
 
     def find_last_used(self, disks: Iterable[Disk]) -> int:
         """Return the epoch that the next one must exceed."""
-        return self._select_last(
-            *(state.epoch for state in self._states), *(disk.accepted_epoch for disk in disks)
-        )
+        used = (each for disk in disks for each in (disk.accepted_epoch, disk.possible_epoch))
+        return self._select_last(*(state.epoch for state in self._states), *used)
 
     def _select_last(self, *epochs: int) -> int:
         if self._recording.is_standalone:  # it has no elections

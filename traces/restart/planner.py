@@ -342,11 +342,19 @@ class _Planner:
     def _select_revived(self, kept: Disk, rivals: Sequence[Disk]) -> set[Txn]:
         """Return the transactions of a source that a later epoch may omit."""
         ensemble, held = self._ensemble, self._select_held(kept, *Fate)
+        ends = {each.last_zxid for each in ensemble.sources}
+        unloaded = [each for each in ensemble.at_stake if each.recovery.reason and each.last_zxid not in ends]
         later = [
-            each for each in (*rivals, *ensemble.sources) if get_epoch(each.last_zxid) > kept.current_epoch
+            each
+            for each in (*rivals, *ensemble.sources, *unloaded)
+            if get_epoch(each.last_zxid) > kept.current_epoch
         ]
         revived = self._select_held(kept, *OMITTED).union(
-            *(held - self._problem.histories[each] for each in later if each in ensemble.sources)
+            *(
+                held - self._problem.histories[each]
+                for each in later
+                if each in (*ensemble.sources, *unloaded)
+            )
         )
         # Without a log that links a later epoch to this history, any part of it may be the one that was omitted.
         unlinked = (

@@ -292,10 +292,7 @@ class StoppedEnsemble:
             # The name of a disk's invalid snapshot is weighed by `list_limitations`.
             zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
             zxid = max(zxid, self.unlogged_zxid * (disk.snapshot_end == self.unlogged_zxid))
-            skips_records = (
-                disk.recovery.resumes_at or 0 < (disk.recovery.last_readable or 0) < disk.last_zxid
-            )
-            if not (zxid > disk.last_zxid or (skips_records and not disk.repaired)):
+            if zxid <= disk.last_zxid and not (disk.repaired or disk).recovery.reason:
                 continue
             epoch, whole = get_epoch(zxid), (each for each in self.at_stake if each.is_whole)
             is_read = any(zxid <= each.last_zxid for each in readable if get_epoch(each.last_zxid) == epoch)

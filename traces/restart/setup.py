@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
 IGNORES_SUFFIXES = "up to 3.5.10"  # ``Util.getZxidFromName``
 ARCHIVE_PATTERN = re.compile(r"\.(?:tar|t[gbx]z2?|zip|7z)(?:\.|$)", re.IGNORECASE)
+PACKED_PATTERN = re.compile(r"\.(?:xz|bz2|zst|lz4|zip|7z|Z)$")
 RENAMED_PATTERN = re.compile(r"(?:log|snapshot)[._-][0-9a-f]+00[0-9a-f]{6}|^(?:log|snapshot)\.[0-9a-f]+[-_~]")
 
 
@@ -85,20 +86,15 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
 
 
 def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
-    """Yield a doubt for each ignored file that seems to be a renamed data file, or an archive beside the data."""
+    """Yield a doubt for each file that seems to be a renamed data file, an archive, or data in an unknown packing."""
     files = recording.files
-    homes = {
-        *files.myids.values(),
-        *(str(PurePosixPath(each).parent) for folders in files.disks.values() for each in folders),
-    }
+    data = (file for folders in files.disks.values() for own in folders.values() for file in own)
+    if packed := next((file.name for file in data if PACKED_PATTERN.search(file.basename)), None):
+        yield Doubt(DoubtKind.UNREAD_DATA, detail=packed)
     for name in files.unrecognized:
-        path = PurePosixPath(name)
-        if (
-            name in files.renamed_data
-            or RENAMED_PATTERN.search(path.name)
-            or (ARCHIVE_PATTERN.search(path.name) and any(map(path.is_relative_to, homes)))
-        ):
-            yield Doubt(DoubtKind.UNREAD_DATA, detail=str(path))
+        base = PurePosixPath(name).name
+        if name in files.renamed_data or RENAMED_PATTERN.search(base) or ARCHIVE_PATTERN.search(base):
+            yield Doubt(DoubtKind.UNREAD_DATA, detail=name)
 
 
 def _find_duplicate_log(disk: Disk) -> str | None:

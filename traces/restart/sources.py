@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from itertools import product
+from itertools import islice, product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.disks.unlinked import have_same_beginning
-from zabcheck.traces.restart.combined import combine, cut_before_damage, list_older_disks
+from zabcheck.traces.restart.combined import combine, list_older_disks, list_prefixes
 from zabcheck.traces.restart.lost_znodes import list_lacking
 
 if TYPE_CHECKING:
-    from zabcheck.traces.disks.account import Disk
+    from collections.abc import Iterator, Sequence
+
+    from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 
@@ -42,8 +44,7 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
                 equals.append(combined)
                 sources.append(combined)
         if not equals:
-            older = list_older_disks(ensemble.reader, disk, supplied, disk.last_zxid)
-            sources += filter(None, [next(older, None) or cut_before_damage(ensemble.reader, disk)])
+            sources += islice(_list_partial(ensemble.reader, disk, newest, supplied), 1)
     # A fuzzy snapshot has a consistent tree only with the records up to its end.
     ends = [disk.last_zxid for disk in sources]
     return [
@@ -55,6 +56,18 @@ def list_sources(ensemble: StoppedEnsemble) -> list[Disk]:
             if get_epoch(end) == get_epoch(disk.snapshot_end)
         )
     ]
+
+
+def _list_partial(
+    reader: DiskReader, disk: Disk, bases: Sequence[Disk], supplied: Sequence[Disk]
+) -> Iterator[Disk]:
+    """Yield the sound disks with the logs of one whose end no loaded snapshot reaches, the longest first."""
+    yield from list_older_disks(reader, disk, supplied, disk.last_zxid)
+    for part in list_prefixes(reader, disk):
+        if part.is_sound:
+            yield part
+        for base in (each for each in bases if each.snapshot_end <= part.last_zxid):
+            yield from filter(None, [combine(reader, part, base, supplied)])
 
 
 def _shares_history(base: Disk, disk: Disk) -> bool:

@@ -142,7 +142,7 @@ def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
     assert (result.verdict, result.plan.procedure.steps[-1].znode_count) == ("incomplete", 7)
 
 
-@pytest.mark.parametrize("name", ["backup.tar.xz", "version-2/log.10000000a_bak"])
+@pytest.mark.parametrize("name", ["backup.tar.xz", "version-2/log.10000000a_bak", "log.10000000a.xz"])
 def test_data_that_was_not_read_withholds_the_plan(name, tmp_path):
     (write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1" / name).write_bytes(encode_log(zxids(1, 12, 10)))
     result = check(tmp_path)

@@ -1,5 +1,6 @@
 """Writes that a plan or a start could drop, although no comparison of logs at a common zxid shows them."""
 
+import lzma
 import shutil
 
 import pytest
@@ -9,7 +10,7 @@ from tests.traces.disks.test_only_copies import without
 from tests.traces.replica_files import Leader
 from tests.traces.restart.drawn.loader import Image
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
-from tests.traces.restart.test_fates import LATER, add_copy, write_parts
+from tests.traces.restart.test_fates import LATER, add_copy, list_epochs, summarize_choices, write_parts
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
 from zabcheck import validate
@@ -321,3 +322,49 @@ def test_the_fallback_keeps_the_records_before_the_damage(damage, kept, tmp_path
     for step in fallback["steps"]:
         change_files(step, homes)
     assert {Image(home.glob("version-2/*")).last for home in homes.values()} == {written[kept - 1]}
+
+
+def test_a_restore_that_leaves_the_epoch_files_does_not_discard_the_old_data(tmp_path):
+    """Epoch 2 began with all transactions. The snapshots and logs were then moved aside for those of a backup."""
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 2)] * 3)
+    old = Server(ALL, 1, files={"currentEpoch": None, "acceptedEpoch": None})
+    result = check(add_copy(folder, 2, old))
+    assert (result.verdict, summarize_choices(result.plan)) == ("incomplete", [(0, 0), (5, 0)])
+
+
+@pytest.mark.parametrize(
+    "witness",
+    [Server(SOME, 1, files={"log.200000001": b""}), Server(SOME, 2, files={"currentEpoch": b""})],
+    ids=["name of a log", "empty currentEpoch"],
+)
+def test_an_epoch_that_only_a_damaged_file_shows_may_omit_a_tail(witness, tmp_path):
+    plan = check(write_ensemble(tmp_path, [witness, witness, Server(ALL, 1)])).plan
+    assert (summarize_choices(plan), list_epochs(plan.choices[0])) == ([(0, 5), (5, 0)], {2})
+
+
+def test_logs_without_a_snapshot_are_kept_up_to_their_gap(tmp_path):
+    written = create_nodes(leader := Leader(), *(f"/n{number}" for number in range(10)))
+    lagging = (0, written[:2])
+    write_parts(tmp_path, leader, lagging, lagging, (0, written[:6], written[8:]))
+    (tmp_path / "s3/version-2/snapshot.0").unlink()
+    plan = check(tmp_path).plan
+    assert (bool(plan.doubts), [each.loss.after for each in plan.choices]) == (True, [written[5]])
+
+
+def test_a_digest_shows_where_logs_continue_a_disk_with_a_discarded_tail(tmp_path):
+    """Server 1 has only the logs of epoch 2, whose first record changes the same parent as the tail of server 3."""
+    first = create_nodes(leader := Leader(), "/a", "/b", "/discarded", "/discarded-too")
+    leader.start_epoch(first[1])
+    second = create_nodes(leader, "/c", "/d")
+    write_parts(tmp_path, leader, (0, second), (0, second), (0, first))
+    for sid in (1, 2):
+        (tmp_path / f"s{sid}/version-2/snapshot.0").unlink()
+    losses = {(each.loss.paths, each.steps[-1].znode_count) for each in check(tmp_path).plan.choices}
+    assert (("/discarded", "/discarded-too"), 9) in losses
+
+
+def test_an_archive_without_a_suffix_withholds_the_plan(tmp_path):
+    (folder := write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1/backups").mkdir()
+    (folder / "zk-20270101").write_bytes(lzma.compress(encode_log(zxids(1, 12, 10))))
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])
