@@ -16,6 +16,7 @@ from zabcheck.formats.zxids import FIRST_ZXID, get_counter
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_refuted_links, list_written_zxids
 from zabcheck.traces.event import Hex
+from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
@@ -117,11 +118,16 @@ def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bo
 @lru_cache(maxsize=8)
 def find_end_by_digest(earlier: Disk, disk: Disk, after: int) -> int:
     """Return the transaction of an earlier disk that the digest of the disk's record ``after`` continues, or 0."""
-    start, last, record = earlier.snapshot_zxid, earlier.last_zxid, clip_runs(disk.runs, after, after)
+    last, record = earlier.last_zxid, clip_runs(disk.runs, after, after)
+    valid = {each.name for each in earlier.directory.snapshots if each.event.valid}
+    snapshots = {
+        zxid: file for zxid, file in sort_by_zxid(earlier.files, "snapshot") if file.basename in valid
+    }
 
     def compute_excess(end: int) -> int | None:
+        start = max((zxid for zxid in snapshots if zxid <= end), default=0)
         segments = [*clip_runs(earlier.runs, start + 1, end), *record]
-        return build_trees(TreeInput(earlier.snapshot, segments))[0].excess
+        return build_trees(TreeInput(snapshots.get(start), segments))[0].excess
 
     with suppress(UnreadableError):
         excess = compute_excess(last) if earlier.is_sound and 0 < last < after and record else None
@@ -129,7 +135,7 @@ def find_end_by_digest(earlier: Disk, disk: Disk, after: int) -> int:
             return last if excess == 0 else 0
         # A digest is a sum over the znodes, so the record adds nearly the same amount without a discarded tail.
         wanted = earlier.digests.digest - excess
-        tail = read_segments(clip_runs(earlier.runs, max(start, last - MAX_COMPARED_RECORDS), last - 1))
+        tail = read_segments(clip_runs(earlier.runs, last - MAX_COMPARED_RECORDS, last - 1))
         distances = (
             (abs((decode_txn(each, "a transaction").digest or 0) - wanted), -zxid) for zxid, each in tail
         )

@@ -111,8 +111,15 @@ class Copies:
             self.needed += [copy] * (
                 copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
             )
-        elif not holders and epochs.is_established_after(epoch, later):
+        elif not holders and epochs.is_established_after(epoch, later) and not _continues_fork(copy, disks):
             self.omitted.append(copy)
         else:
             self.needed.append(copy)
             self.ahead += [copy] * (not holders)
+
+
+def _continues_fork(copy: Disk, disks: Sequence[Disk]) -> bool:
+    """Return whether a copy continues a disk whose log contradicts a later epoch's. That disk is a choice anyway."""
+    earlier = [disk for disk in disks if disk.runs and disk.current_epoch <= copy.current_epoch]
+    own = (disk for disk in earlier if not any(compare_logs([disk, copy])))
+    return any(any(compare_logs([disk, other])) for disk in own for other in disks if other not in earlier)

@@ -368,3 +368,17 @@ def test_an_archive_without_a_suffix_withholds_the_plan(tmp_path):
     (folder / "zk-20270101").write_bytes(lzma.compress(encode_log(zxids(1, 12, 10))))
     result = check(tmp_path)
     assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])
+
+
+def test_the_choice_of_a_second_history_keeps_the_copy_that_continues_it(tmp_path):
+    """Servers 1 and 2 used epoch 1 again, and were restored from a backup of it. Server 3 went on with the first."""
+    first = create_nodes(one := Leader(), "/a")
+    one.start_epoch(first[-1])
+    write_parts(tmp_path / "other", one, *[(0, first, create_nodes(one, "/b"))] * 3)
+    second = create_nodes(two := Leader(), "/x", "/y", "/z")
+    folder = write_parts(tmp_path / "r", two, (0, second), (0, second[:2]))
+    (folder / "s1/version-2").rename(folder / "s1/version-2.bak")
+    shutil.copytree(folder / "s2/version-2", folder / "s1/version-2")
+    shutil.copytree(tmp_path / "other/s3/version-2", folder / "s3/version-2", dirs_exist_ok=True)
+    plan = check(folder).plan
+    assert {each.loss.paths for each in plan.choices} == {("/x", "/y", "/z"), ("/a", "/b")}
