@@ -152,9 +152,8 @@ class LeaderChanges(Rule):
         if not any(epoch.number in each for each in self.context.get_compared_epochs(SECOND_GUARANTEE)):
             reason = UncheckedReason.NO_COMPARISON if epoch.activation else UncheckedReason.UNLOGGED_ELECTION
             return ChangeVerdict("undecided", reason)
-        if _has_event_file(epoch) or self._excludes_other_epochs(
-            previous, epoch.number, history.zxid if history else UNSET
-        ):
+        is_covered = self._excludes_other_epochs(previous, epoch.number, history.zxid if history else UNSET)
+        if is_covered or _has_event_file(epoch) or not self.witnesses.has_elector_without_past(epoch.number):
             return ChangeVerdict("holds")
         return ChangeVerdict("undecided", UncheckedReason.UNLOGGED_ELECTION)
 

@@ -160,6 +160,13 @@ class Witnesses(Rule):
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
         return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
 
+    def has_elector_without_past(self, epoch: int) -> bool:
+        """Return whether a server has started into the election of an epoch, and its log lacks the time before."""
+        return any(
+            before.lacks_lines and before.has_restart and after.has_elected and after.epoch == epoch
+            for _, before, after in self._passages[epoch]
+        )
+
     def find_leaders_vote(self, epoch: int) -> int | None:
         """Return the zxid with which the leader of an epoch left it."""
         return self._led[epoch].vote if epoch in self._led else None
