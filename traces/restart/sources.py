@@ -62,7 +62,9 @@ def _list_partial(
     reader: DiskReader, disk: Disk, bases: Sequence[Disk], supplied: Sequence[Disk]
 ) -> Iterator[Disk]:
     """Yield the sound disks with the logs of one whose end no loaded snapshot reaches, the longest first."""
-    yield from list_older_disks(reader, disk, supplied, disk.last_zxid)
+    wrong = {each.snapshot for each in supplied if each.recovery.damage}
+    older = list_older_disks(reader, disk, supplied, disk.last_zxid)
+    yield from (each for each in older if each.snapshot not in wrong)
     for part in list_prefixes(reader, disk):
         if part.is_sound:
             yield part

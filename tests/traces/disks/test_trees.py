@@ -52,6 +52,10 @@ def test_the_later_commits_of_an_incomplete_quorum_join_a_sound_snapshot(tmp_pat
     procedure, wiped = check(tmp_path).plan.procedure, check(tmp_path, wipe=1).plan
     assert (procedure.source, procedure.snapshot_source, procedure.loss.path_count) == (2, 1, 0)
     assert procedure.steps[-1].znode_count == 10
+    assert wiped.procedure.steps[-1].znode_count == 10  # from the empty snapshot and all logs
+    for log in tmp_path.glob(f"s[23]/version-2/log.{zxids[0]:x}"):
+        log.unlink()
+    wiped = check(tmp_path, wipe=1).plan
     assert (wiped.procedure, wiped.choices, wiped.doubts[0].kind) == (None, (), "damaged tree")
 
 
