@@ -306,11 +306,12 @@ class StoppedEnsemble:
         if (key := (newest.snapshot, newest.last_zxid)) not in self._lost_creates:
             related = [disk for disk in self.at_stake if not self.are_rivals(newest, disk)]
             # A znode that another tree has is a difference, which a choice names.
-            self._lost_creates[key] = [
-                path
-                for path in list_lost_creates(newest, related)
-                if not any(path in disk.build_tree() for disk in self.at_stake if disk.snapshot)
-            ]
+            lost = list_lost_creates(newest, related)
+            for disk in self.at_stake:
+                if lost and disk.snapshot:
+                    tree = disk.build_tree()
+                    lost = [path for path in lost if path not in tree]
+            self._lost_creates[key] = lost
         for path in self._lost_creates[key][:1]:
             yield Doubt(DoubtKind.LOST_CREATE, detail=self.recording.redact_znode_path(path))
 
