@@ -14,7 +14,7 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
 from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import find_snapshot_start, get_epoch, make_zxid
+from zabcheck.formats.zxids import find_snapshot_start, get_epoch, make_zxid, select_last_epoch
 from zabcheck.traces.disks.directory_loads import open_directory
 from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import find_release, predict_next_start
@@ -119,7 +119,9 @@ class Disk:
         directory = self.directory
         named = (*(log.zxid for log in directory.logs), *(each.event.zxid for each in directory.snapshots))
         is_known = isinstance(directory.epochs.get(CURRENT_EPOCH), int)
-        return max([self.current_epoch if is_known else self.accepted_epoch, *map(get_epoch, named)])
+        return select_last_epoch(
+            self.current_epoch if is_known else self.accepted_epoch, *map(get_epoch, named)
+        )
 
     @property
     def is_as_found(self) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch, select_last_epoch
 from zabcheck.traces.history.server import State
 
 if TYPE_CHECKING:
@@ -13,9 +13,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
-
-# A later epoch would have negative zxids, so a file with a higher number is corrupt.
-MAX_EPOCH = 2**31 - 2
 
 
 class Epochs:
@@ -54,7 +51,7 @@ class Epochs:
     def _select_last(self, *epochs: int) -> int:
         if self._recording.is_standalone:  # it has no elections
             return 0
-        return max((each for each in (*epochs, *self._served) if each <= MAX_EPOCH), default=0)
+        return select_last_epoch(*epochs, *self._served)
 
     def is_established_after(self, epoch: int, disks: Iterable[Disk]) -> bool:
         """Return whether one of the disks is from a later epoch that a quorum has joined."""

@@ -20,6 +20,11 @@ def get_epoch(zxid: int) -> int:
     return zxid >> 32
 
 
+def select_last_epoch(*epochs: int) -> int:
+    """Return the highest epoch that another can follow, or 0. A higher number comes from a corrupt file."""
+    return max((each for each in epochs if each < MAX_EPOCH), default=0)
+
+
 def get_counter(zxid: int) -> int:
     return zxid & 0xFFFFFFFF
 

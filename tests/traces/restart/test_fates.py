@@ -11,6 +11,8 @@ from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
+from zabcheck.api import prepare_query
+from zabcheck.model_loader import load_model
 from zabcheck.reports.commands.plan import serialize_plan
 
 LATER = SOME + zxids(2, 2)
@@ -247,3 +249,11 @@ def test_a_disk_without_the_snapshot_of_its_snap_is_replaced(server, tmp_path):
     result = check(write_ensemble(tmp_path, [Server(LATER, 2), Server(LATER, 2), server]), release="3.4.14")
     [procedure] = result.plan.choices or [result.plan.procedure]
     assert (result.restart.doubts[0].kind, procedure.source, procedure.steps[1].servers) == ("gap", 1, (3,))
+
+
+def test_a_corrupt_file_name_does_not_hide_the_epoch_of_its_disk(tmp_path):
+    servers = [Server(SOME, 2, files={"log.7fffffff00000001": b"junk"}), Server(SOME, 1), Server(ALL, 1)]
+    query = prepare_query(
+        load_model("restart"), {"recording": write_ensemble(tmp_path, servers), "release": "3.8.0"}
+    )
+    assert query.ensemble.found[1].possible_epoch == 2
