@@ -111,7 +111,7 @@ CHECK_RESULT: Keys = (
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
     *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
     *(JsonKey("composition", PART_RESULT), "undecided_run", "reductions", JsonKey("suite", SCOPE_RESULT)),
-    *("not_covered", JsonKey("walks", WALK_SAMPLE)),
+    *("not_covered", JsonKey("walks", WALK_SAMPLE), "original_scope"),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")
