@@ -253,14 +253,9 @@ def _check_violation(
             None,
             f"{prop.name} is not {'reached' if prop.kind is PropertyKind.GOAL else 'violated'} at the end",
         )
-    if prop.kind is PropertyKind.FINAL and any(
-        True
-        for instance in evaluator.selection.transitions
-        for _ in evaluator.successors(states[-1], instance)
-    ):
-        return None, "a step is enabled in the last state, so there is no deadlock"
-    if prop.kind is PropertyKind.FINAL and evaluator.find_bound(states[-1]):
-        return None, "only a bound disables a step in the last state, so there is no deadlock"
+    if prop.kind is PropertyKind.FINAL and not evaluator.find_deadlock(states[-1]):
+        cause = "a step is enabled" if evaluator.has_successor(states[-1]) else "only a bound disables a step"
+        return None, f"{cause} in the last state, so there is no deadlock"
     return trace, ""
 
 

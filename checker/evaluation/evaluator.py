@@ -463,6 +463,22 @@ class Evaluator:
                     return instance, self._last_bound
         return None
 
+    def has_successor(self, state: State) -> bool:
+        """Return whether a step is enabled, even a fault, the self-loop of a constraint, or one without an effect."""
+        return any(True for instance in self.selection.transitions for _ in self.successors(state, instance))
+
+    def find_deadlock(self, state: State) -> Property | None:
+        """Return the final predicate if it is selected and ``state`` is a deadlock.
+
+        A deadlock has no successor, is neither final nor exempted by a goal, and has no step that a bound disables.
+        """
+        for prop, instance in self.selection.predicates:
+            if prop.kind is PropertyKind.FINAL and not (
+                self.has_successor(state) or self.evaluate(state, prop, instance) or self.find_bound(state)
+            ):
+                return prop
+        return None
+
     def take_step(self, state: State, step: PathStep) -> State | None:
         """Return the successor of ``state`` under ``step``, or ``None`` if the step is disabled."""
         successors = self.successors(state, step.instance)

@@ -104,9 +104,9 @@ class InterpretedSearch:
                 self._visit(after, (state, PathStep(instance, choices)), next_frontier)
         if stats.generated == generated:
             stats.terminal += 1
-            for name in self.problem.find_decided(state, at_end=True):
+            if final := self.problem.evaluator.find_deadlock(state):
                 stats.deadlocks += 1
-                self._record_hit(name, state, len(self.level_sizes) - 1)
+                self._record_hit(final.name, state, len(self.level_sizes) - 1)
         self.poll()
 
     def _visit(self, state: State, parent: Parent, next_frontier: list[State]) -> None:

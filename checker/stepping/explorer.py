@@ -211,10 +211,13 @@ class Explorer:
                 raise StopSearch
 
         restricted = copy.copy(self.model)
-        restricted.properties = {name: prop if prop.kind in SAFETY_KINDS else _negate_goal(prop)}
+        # The other properties are not selected, but a goal among them may exempt a deadlock.
+        restricted.properties = self.model.properties | {
+            name: prop if prop.kind in SAFETY_KINDS else _negate_goal(prop)
+        }
         limits = Limits(seconds=seconds)
-        options = Options(limits=limits, liveness=False, cache=False, on_progress=check_cancelled)
-        problem = Problem(restricted, self._scope, options)
+        options = Options((name,), limits, liveness=False, cache=False, on_progress=check_cancelled)
+        problem = Problem(restricted, self._scope, options, coverage=False)
         problem.evaluator.initial = [self._follow_path(root, path)[0][-1]]
         stats = run_search(problem)
         if name not in stats.hits:

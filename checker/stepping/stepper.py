@@ -147,7 +147,7 @@ class Stepper:
         """Evaluate a property's instances until one is false or, for a goal, true."""
         if prop.kind in (PropertyKind.STEP, PropertyKind.ASSERTION):
             return PropertyStatus(prop, prop.name not in state[self.evaluator.schema.failed_index], {}, "")
-        if prop.kind is PropertyKind.FINAL and self.list_successors(state):
+        if prop.kind is PropertyKind.FINAL and not self.evaluator.find_deadlock(state):
             return PropertyStatus(prop, True, {}, "")
         is_goal = prop.kind is PropertyKind.GOAL
         for candidate, instance in self.evaluator.selection.predicates:
