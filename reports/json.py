@@ -27,6 +27,7 @@ def serialize_check_result(result: CheckResult, simulation: dict[str, int] | Non
     }
     return {
         **serialize(result, json_keys.CHECK_RESULT),
+        "caveats": list(map(str, result.caveats)),
         "simulation": simulation,
         "release": result.scope.get("release"),
         "grain": result.scope.get("grain"),

@@ -93,7 +93,7 @@ TRACE: Keys = (
 COVERAGE_GOAL: Keys = ("name", "sentence", "reached", "unmet")
 PROPERTY_RESULT: Keys = (
     *("verdict", "kind", "sentence", "depth", "note", "where", "fault", "vacuous"),
-    JsonKey("coverage_goal", COVERAGE_GOAL),
+    *(JsonKey("coverage_goal", COVERAGE_GOAL), "status"),
 )
 TRANSITION_COVERAGE: Keys = ("fired", "evaluations", "sentence", "advice", "where")
 KNOWN_BUG: Keys = ("name", "history", "url")
@@ -111,7 +111,14 @@ CHECK_RESULT: Keys = (
     *(JsonKey("known_bugs", KNOWN_BUG), "subject", "cut_states", "other_violations", "chosen", "bounds"),
     *("guarantees", "vacuous", JsonKey("suggestions", SUGGESTION), "plain_evaluations", "assumptions"),
     *(JsonKey("composition", PART_RESULT), "undecided_run", "reductions", JsonKey("suite", SCOPE_RESULT)),
-    *("not_covered", JsonKey("walks", WALK_SAMPLE), "original_scope"),
+    *(
+        "not_covered",
+        JsonKey("walks", WALK_SAMPLE),
+        "original_scope",
+        "caveats",
+        "undecided",
+        "has_finished_walks",
+    ),
 )
 SCENARIO_STAGE: Keys = ("remark", JsonKey("steps", STEP))
 SCENARIO_EXPECTATION: Keys = ("sentence", "holds")

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import has_user_code
-from zabcheck.checker.dsl.primitives import NotEnabled, reached_bound, set_step_context
+from zabcheck.checker.dsl.primitives import NotEnabled, checked_assertions, reached_bound, set_step_context
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
@@ -238,6 +238,7 @@ class IncrementalEvaluator:
         accessor, self._running = self._accessor, number
         while True:
             self._taken, self.failed = [], []
+            checked_assertions.clear()
             try:
                 if self._checks_rules:
                     run_transition((), transition, instance, self._proxy, None)

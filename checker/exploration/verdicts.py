@@ -59,7 +59,8 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         for goal in unreached:
             stats.undecided_reasons[goal] = StopReason(StopCause.CONSTRAINT, None, (goal,), constraints)
     violated = [p for p in selection.checked if p.kind is not PropertyKind.GOAL and p.name in hits]
-    vacuity_reasons = {} if _is_partial(stats, problem) else find_vacuous(problem, stats)
+    is_sample = bool(stats.walks and stats.walks.count and not violated)
+    vacuity_reasons = find_vacuous(problem, stats) if is_sample or not _is_partial(stats, problem) else {}
     reason = stats.stop_reason or next(_list_undecided_reasons(problem, stats, vacuity_reasons), None)
     verdict: Verdict = "violated" if violated else "incomplete" if reason else "holds"
     if verdict == "holds" and unreached:
@@ -86,16 +87,20 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     )
     if verdict == "holds" and problem.assumes_symmetry:
         on_pass = (*on_pass, Remark(RemarkKind.ASSUMPTION, f"the check assumes that {SYMMETRIC}", SYMMETRIC))
-    properties = _build_property_results(problem, stats, vacuity_reasons)
+    properties = _build_property_results(problem, stats, vacuity_reasons, is_sample=is_sample)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     exempt = {name: _describe_exemption(problem) for name in properties if name in holding & stats.bounded}
     may_hold = verdict != "violated" or problem.options.all_violations
     used_exemptions = {name: gap for name, gap in selection.exemptions.items() if name in hits and may_hold}
+    # A search gives its reason with the verdict.
+    undecided = {name: str(why) for name, why in stats.undecided_reasons.items() if is_sample}
     remarks = (
         *(r for r in on_pass if not isinstance(r, Suggestion) and not _concerns_unchecked(r, problem)),
         *(_describe_unchecked(problem) if verdict == "holds" or (stats.walks and may_hold) else ()),
         *_describe_empty_domains(problem),
-        *_describe_low_coverage(problem, stats, vacuity_reasons),
+        *_describe_low_coverage(problem, stats),
+        *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"),
+        *group_by_reason(RemarkKind.UNDECIDED, undecided, "undecided"),
         *(_describe_unjudged(problem, stats) if verdict == "holds" else ()),
         *group_by_reason(RemarkKind.DETAIL, exempt),
         *([Remark(RemarkKind.DETAIL, ASYMMETRIC_START)] if problem.starts_asymmetric else []),
@@ -212,10 +217,8 @@ def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:
     return group_by_reason(RemarkKind.WARNING, reasons)
 
 
-def _describe_low_coverage(
-    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
-) -> tuple[Remark, ...]:
-    """Return remarks on an exhaustive search that exercised little: no property, few transitions, or vacuous passes."""
+def _describe_low_coverage(problem: Problem, stats: SearchStats) -> tuple[Remark, ...]:
+    """Return a remark on an exhaustive search that exercised little: no property, or few transitions."""
     if _is_partial(stats, problem):
         return ()
     if not problem.model.properties:
@@ -229,12 +232,11 @@ def _describe_low_coverage(
     # A preset leaves out transitions on purpose, and a pass names those of a user's model.
     is_preset = problem.model.base is not problem.model
     is_exempt = is_preset or problem.model.expects_unfired_transitions or _list_own_steps(problem)
-    mostly_unfired = (
+    return (
         (Remark(RemarkKind.WARNING, f"{never} of {transitions} transitions never fired"),)
         if 2 * never > transitions and not is_exempt
         else ()
     )
-    return (*mostly_unfired, *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"))
 
 
 def _list_own_steps(problem: Problem) -> list[str]:
@@ -289,7 +291,7 @@ def _describe_bounded_liveness(problem: Problem, holding: set[str]) -> Iterator[
 
 
 def _build_property_results(
-    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str]
+    problem: Problem, stats: SearchStats, vacuity_reasons: dict[str, str], *, is_sample: bool
 ) -> dict[str, PropertyResult]:
     """Return the verdict on each selected property. ``vacuity_reasons`` explains the vacuous ones."""
     is_partial = _is_partial(stats, problem)
@@ -302,6 +304,7 @@ def _build_property_results(
         )
         verdict = decided if hit else "incomplete" if is_partial or undecided else opposite
         holds = verdict == "holds"
+        is_sampled = is_sample and prop.kind is not PropertyKind.GOAL and not undecided
         vacuity = f"vacuous ({vacuity_reasons[prop.name]})" if prop.name in vacuity_reasons else ""
         bounded = _describe_exemption(problem) if holds and prop.name in stats.bounded else ""
         return PropertyResult(
@@ -312,8 +315,9 @@ def _build_property_results(
             undecided or vacuity or bounded or unfinished * (verdict == "incomplete"),
             prop.where,
             problem.model.glossary.entries.get(prop.name, NO_ENTRY).fault,
-            vacuous=holds and prop.name in vacuity_reasons,
-            coverage_goal=describe_coverage(problem, stats, prop) if holds else None,
+            vacuous=prop.name in vacuity_reasons,
+            coverage_goal=describe_coverage(problem, stats, prop) if holds or is_sampled else None,
+            is_sampled=is_sampled,
         )
 
     results = AliasedDict[PropertyResult](problem.model.glossary, {})

@@ -6,6 +6,7 @@ be reached. Walks can find a violation, but cannot show that there is none.
 =============  ====================================================================
 `schedule`     the order in which a walk tries the steps
 `storm`        when the faults, interventions and requests of a walk occur
+`obligations`  the liveness goals that a walk must still reach
 `walker`       one walk in one scope
 `fair_cycles`  the search that confirms a violation of an ``eventually`` property
 `scopes`       the options that each walk draws

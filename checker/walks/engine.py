@@ -15,6 +15,7 @@ from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, note_sampled_dicts
 from zabcheck.checker.exploration.problem import PropertyHit, SearchStats, StopSearch, read_current_memory
+from zabcheck.checker.exploration.vacuity import find_idle
 from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.result import Progress, WalkSample
 from zabcheck.checker.walks.scopes import WALKS_PER_SCOPE, ScopeSource
@@ -32,6 +33,8 @@ if TYPE_CHECKING:
 # The walks that a worker takes between two messages.
 BATCH_SIZE = 2 * WALKS_PER_SCOPE
 IN_NO_WALK = "no walk drew the options that it needs"
+UNCONFIRMED = StopReason(StopCause.OTHER, detail="confirmed by no walk")
+UNREACHED = StopReason(StopCause.OTHER, detail="reached by no walk")
 
 
 @dataclass
@@ -49,6 +52,12 @@ class Tally:
         default_factory=dict
     )  # by goal: the first walk, and its steps
     checked: set[str] = field(default_factory=set)
+    idle: dict[str, str] = field(
+        default_factory=dict
+    )  # by property that some walk did not exercise: the reason
+    exercised: set[str] = field(default_factory=set)
+    triggered: set[str] = field(default_factory=set)
+    confirmed: set[str] = field(default_factory=set)
     exemptions: dict[str, str] = field(default_factory=dict)
     drawn: dict[str, set[Any]] = field(default_factory=dict)  # by option: its values
     may_share: bool = False  # see `Sharing.is_possible`
@@ -64,6 +73,10 @@ class Tally:
         self.fired.update(later.fired)
         self.reached = later.reached | self.reached
         self.checked |= later.checked
+        self.idle = later.idle | self.idle
+        self.exercised |= later.exercised
+        self.triggered |= later.triggered
+        self.confirmed |= later.confirmed
         self.exemptions |= later.exemptions
         for name, values in later.drawn.items():
             self.drawn.setdefault(name, set()).update(values)
@@ -80,7 +93,7 @@ class RandomSimulation:
         self.problem, self.simulation = problem, simulation
         self._scopes = ScopeSource(problem, query, simulation.seed)
         self._tally = Tally()
-        self._known_goals: set[str] = set()
+        self._known: set[str] = set()  # the goals and liveness properties that need no further evidence
         self._walker: Walker | None = None
         self._phase = ""
 
@@ -107,9 +120,28 @@ class RandomSimulation:
         problem.schema.sharing.is_possible |= tally.may_share
         note_sampled_dicts(tally.sampled_dicts)
         stats.generated, stats.fired, stats.terminal = tally.fired.total(), tally.fired, tally.terminal
-        stats.stop_reason = replace(reason, walks=tally.walks, steps=tally.steps)
         self._record_traces(stats, failure, witness)
+        if not failure:
+            reason = self._record_undecided(stats, reason)
+        stats.stop_reason = replace(reason, walks=tally.walks, steps=tally.steps)
         return stats
+
+    def _record_undecided(self, stats: SearchStats, reason: StopReason) -> StopReason:
+        """Record what the walks left open. Return ``reason``, unless they finished without checking anything."""
+        tally, options = self._tally, self.problem.options
+        checked = (stats.problem or self.problem).selection.checked
+        for prop in checked:
+            if prop.name in tally.triggered - tally.confirmed:
+                stats.undecided_reasons[prop.name] = UNCONFIRMED
+            elif prop.kind is PropertyKind.GOAL and prop.name in {*options.properties, options.witness} - {
+                *tally.reached
+            }:
+                stats.undecided_reasons[prop.name] = UNREACHED
+        if reason.cause is not StopCause.WALKS_FINISHED:
+            return reason
+        if all(prop.kind is PropertyKind.GOAL for prop in checked):
+            return StopReason(StopCause.OTHER, detail="the walks checked no safety or liveness property")
+        return reason if tally.steps else StopReason(StopCause.OTHER, detail="the walks took no step")
 
     def _take_walks(self) -> None:
         first, tally, count = self.simulation.first, self._tally, self.problem.options.workers
@@ -138,16 +170,17 @@ class RandomSimulation:
         end = min(start + BATCH_SIZE, self.simulation.first + self.simulation.walks)
         for number in range(start, end):
             options, walker, walk = self.take_walk(number)
-            tally.add(_count_walk(number, options, walker.problem, walk))
+            tally.add(_count_walk(number, options, walker.problem, walk, tally.exercised))
+            self._known |= tally.confirmed & tally.exercised
             if walk.violated:
                 return
             self.problem.poll()
 
     def take_walk(self, number: int) -> ScopedWalk:
-        """Take one walk. It does not report the goals that earlier calls have reached."""
+        """Take one walk. It does not report what earlier calls have reached or confirmed."""
         scope = self._scopes.get(number)
         if self._walker is None or self._walker.problem is not scope.problem:
-            self._walker = Walker(scope.problem, self._known_goals)
+            self._walker = Walker(scope.problem, self._known)
         try:
             walk = self._walker.run(
                 Random(f"walk {self.simulation.seed} {number}"), self.simulation.max_length
@@ -159,12 +192,12 @@ class RandomSimulation:
                     f"in walk {number}, with {format_flags(scope.options)}",
                 )
             raise
-        self._known_goals.update(walk.reached)
+        self._known.update(walk.reached)
         return ScopedWalk(scope.options, self._walker, walk)
 
     def _repeat(self, number: int) -> ScopedWalk:
         """Take a walk again, because a worker sends only its counts."""
-        self._known_goals.clear()
+        self._known.clear()
         return self.take_walk(number)
 
     def _record_traces(
@@ -202,6 +235,7 @@ class RandomSimulation:
             tally.failed,
             {name: tuple(sorted(values)) for name, values in tally.drawn.items()},
             dict(shown.options) if shown else {},
+            {name: why for name, why in tally.idle.items() if name not in tally.exercised},
         )
 
     def _get_progress(self) -> Progress:
@@ -214,8 +248,11 @@ class RandomSimulation:
         )
 
 
-def _count_walk(number: int, options: Any, problem: Problem, walk: Walk) -> Tally:
+def _count_walk(number: int, options: Any, problem: Problem, walk: Walk, exercised: set[str]) -> Tally:
+    """Return the tally of one walk, without deciding again whether the properties in ``exercised`` are."""
     selection = problem.selection
+    others = [prop for prop in selection.checked if prop.name not in exercised]
+    idle = find_idle(problem, walk, others)
     fired = Counter(selection.transitions[instance].name for instance, _ in walk.steps)
     fired.update(filter(None, [walk.false_constraint]))  # see `Model.constraint`
     return Tally(
@@ -228,6 +265,10 @@ def _count_walk(number: int, options: Any, problem: Problem, walk: Walk) -> Tall
         fired=fired,
         reached={name: (number, steps) for name, steps in walk.reached.items()},
         checked={prop.name for prop in selection.checked},
+        idle=idle,
+        exercised={prop.name for prop in others} - idle.keys(),
+        triggered=walk.triggered,
+        confirmed=walk.confirmed,
         exemptions=dict(selection.exemptions),
         drawn={name: {value} for name, value in options.items()},
         may_share=problem.schema.sharing.is_possible,

@@ -13,8 +13,11 @@ from zabcheck.checker.counterexample.builder import LivenessViolation
 from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.counterexample.recovery import MAX_STATES, Continuation, search_from
 from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.primitives import checked_assertions
+from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.incremental import IncrementalEvaluator
+from zabcheck.checker.walks.obligations import History
 from zabcheck.checker.walks.schedule import Schedule, draw_log_uniform
 from zabcheck.checker.walks.storm import StepGroups, Storm
 
@@ -25,6 +28,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.incremental import NumberedStep
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.exploration.problem import Problem
+    from zabcheck.checker.walks.obligations import Obligation
 
 # A search decides the goals that are still false after this many fair steps, or this many in a row to known states.
 MAX_FAIR_STEPS, MAX_REPEATS = 3000, 100
@@ -56,6 +60,11 @@ class Walk:
     is_unconfirmed: bool = False  # a liveness goal was neither reached nor shown to be violated
     is_terminal: bool = False  # it met a state without a successor
     false_constraint: str = ""
+    # As in `SearchStats`.
+    varying_fields: set[int] = field(default_factory=set)
+    checked_assertions: set[str] = field(default_factory=set)
+    triggered: set[str] = field(default_factory=set)
+    confirmed: set[str] = field(default_factory=set)  # liveness properties whose required goals it met
 
 
 class _WalkEnded(Exception):  # noqa: N818 - not an error
@@ -63,10 +72,10 @@ class _WalkEnded(Exception):  # noqa: N818 - not an error
 
 
 class Walker:
-    """Takes walks in the scope of ``problem``. A goal in ``known_goals`` is not evaluated."""
+    """Takes walks in the scope of ``problem``. They do not report reaching or confirming a property in ``known``."""
 
-    def __init__(self, problem: Problem, known_goals: Container[str] = ()) -> None:
-        self.problem, self._known_goals = problem, known_goals
+    def __init__(self, problem: Problem, known: Container[str] = ()) -> None:
+        self.problem, self._known = problem, known
         self._current = current = IncrementalEvaluator(problem.evaluator)
         selection = problem.selection
         self._liveness = selection.liveness_instances
@@ -88,6 +97,7 @@ class Walker:
         self._watched: set[int] = set()
         self._max_steps = inf
         self.walk = Walk(0)
+        self._history = History(current, self.walk.steps)
         # The steps taken and the states searched so far. Unlike a time, it is the same in every run.
         self.work = 0
 
@@ -106,7 +116,16 @@ class Walker:
                 self._repair(schedule)
                 self._settle(schedule, allowed)
                 self._seek_deadlock(schedule)
+        if not self.walk.violated:
+            self._record_confirmed()
         return self.walk
+
+    def _record_confirmed(self) -> None:
+        walk = self.walk
+        found = self._history.trace([each for each in self._liveness if each.prop.name not in self._known])
+        walk.triggered, walk.confirmed = found.triggered, (walk.confirmed & found.triggered) | found.met
+        if walk.is_unconfirmed:
+            walk.confirmed -= {each.liveness.prop.name for each in found.open}
 
     def replay(self, root: int, steps: Iterable[NumberedStep], *, searches: bool = False) -> Walk:
         """Take those of ``steps`` that are enabled in turn, and then check for a deadlock and for liveness.
@@ -119,9 +138,9 @@ class Walker:
             if self._predicates[PropertyKind.FINAL]:
                 self._check_deadlock()
             if searches:
-                self._confirm(self._list_pending(), len(self.walk.steps), self._current.save(), MAX_STATES)
+                self._confirm(self._history.list_open(), MAX_STATES)
             else:
-                self._search_short_cycles(self._list_pending(), len(self.walk.steps))
+                self._search_short_cycles(self._history.list_open())
                 self._settle(Schedule(Random(0), self._uniform), self._fair)
         return self.walk
 
@@ -148,9 +167,13 @@ class Walker:
         self._max_steps = inf if max_states is None else max_states - 1
         goals = self._predicates[PropertyKind.GOAL]
         self._watched = self._predicates[PropertyKind.INVARIANT] | {
-            number for number in goals if self._get_name(number) not in self._known_goals
+            number for number in goals if self._get_name(number) not in self._known
         }
-        self._current.load(self.problem.evaluator.initial[root])
+        initial = self.problem.evaluator.initial
+        pairs = enumerate(zip(initial[0], initial[root], strict=True))
+        self.walk.varying_fields.update(index for index, pair in pairs if root and not is_same_value(*pair))
+        self._current.load(initial[root])
+        self._history = History(self._current, self.walk.steps)
         self._check_state(self._watched)
 
     def _get_name(self, predicate: int) -> str:
@@ -179,11 +202,16 @@ class Walker:
 
     def _take(self, numbers: Iterable[int], prefer: Callable[[int, int], int]) -> int | None:
         """Take the first enabled one of these instances, check its successor, and return its number."""
-        if (step := self._current.take_first(numbers, prefer)) is None:
+        current, walk = self._current, self.walk
+        if (step := current.take_first(numbers, prefer)) is None:
             return None
-        self.walk.steps.append(step)
+        walk.steps.append(step)
+        walk.varying_fields.update(current.changed)
+        walk.checked_assertions |= checked_assertions
+        if self._liveness:
+            self._history.states.append(current.save())
         self.work += 1
-        self._check_state(self._watched & self._current.stale)
+        self._check_state(self._watched & current.stale)
         return step[0]
 
     def _follow(self, steps: Iterable[NumberedStep]) -> None:
@@ -215,7 +243,7 @@ class Walker:
         elif random.random() < SHORT_STORM_SHARE:
             end = random.randrange(STORM_STEPS[0] * self._actors)
         tail = random.choice((0, 0, 2, 5, 10, patience))
-        sample = 0, current.save()  # a state of the storm, each with the same probability
+        sample = 0  # the steps to a state of the storm, each with the same probability
         while len(self.walk.steps) < end and storm.events_left > -MAX_EXTRA_EVENTS:
             if storm.steps_since_event >= (patience if storm.events_left > 0 else tail):
                 return
@@ -225,18 +253,18 @@ class Walker:
                 self._check_deadlock()
                 # Otherwise the fair phase of a small model would always start in its last states.
                 if self._liveness and random.random() < 0.5:
-                    self._rewind(*sample)
+                    self._rewind(sample)
                 return
             if random.random() * (len(self.walk.steps) + 1) < 1:
-                sample = len(self.walk.steps), current.save()
+                sample = len(self.walk.steps)
             storm.record(number, has_written=not self._durable.isdisjoint(current.changed))
 
-    def _rewind(self, steps: int, state: State) -> None:
-        """Return to ``state``, which the walk had after this many steps."""
-        walk = self.walk
-        del walk.steps[steps:]
+    def _rewind(self, steps: int) -> None:
+        """Return to the state that the walk had after this many steps."""
+        walk, states = self.walk, self._history.states
+        del walk.steps[steps:], states[steps + 1 :]
         walk.reached = {name: length for name, length in walk.reached.items() if length <= steps}
-        self._current.load(state)
+        self._current.load(states[steps])
 
     def _remove_slack(self, random: Random, schedule: Schedule) -> None:
         """Take each fault after which the same goals are required. In a quorum system, that leaves a bare quorum."""
@@ -255,20 +283,11 @@ class Walker:
                 if is_required and len(self.walk.steps) < self._max_steps:
                     self._take([number], schedule.prefer)
 
-    def _list_pending(self) -> list[LivenessInstance]:
-        """Return the liveness instances whose goal is required from the current state, and is false in it."""
-        return [each for each in self._liveness if self._is_pending(each)]
-
-    def _is_pending(self, liveness: LivenessInstance) -> bool:
-        holds = self._current.holds
-        return not holds(liveness.strict_goal) and (liveness.when is None or holds(liveness.when))
-
     def _settle(self, schedule: Schedule, allowed: frozenset[int]) -> None:
         """Take steps until each goal that is required now has been true. Search if the steps stop advancing."""
-        current, pending, since = self._current, self._list_pending(), len(self.walk.steps)
+        current, pending = self._current, self._history.list_open()
         # A hash of the difference from the first state. A collision only starts a search sooner.
         digest, seen, repeats, has_repeated = 0, {0}, 0, False
-        start = current.save()
         for _ in range(MAX_FAIR_STEPS):
             if not pending or repeats == MAX_REPEATS:
                 break
@@ -282,50 +301,48 @@ class Walker:
             seen.add(digest)
             if repeats and not has_repeated:
                 has_repeated = True
-                self._search_short_cycles(pending, since)
+                self._search_short_cycles(pending)
         # If most steps led to new states, there are probably too many to search.
         max_states = MAX_STATES if len(seen) < MAX_FAIR_STEPS // 2 else SMALL_SEARCH_STATES
-        self._confirm(pending, since, start, max_states)
+        self._confirm(pending, max_states)
 
-    def _drop_reached(self, pending: list[LivenessInstance]) -> list[LivenessInstance]:
+    def _drop_reached(self, pending: list[Obligation]) -> list[Obligation]:
         """Return the goals that are still false. A ``recoverable`` one may be seen late, so it waits for its turn."""
-        left: list[LivenessInstance] = []
+        left: list[Obligation] = []
         for each in pending:
-            is_queued = bool(left) and each.prop.kind is PropertyKind.RECOVERY is left[-1].prop.kind
-            if is_queued or not self._current.holds(each.strict_goal):
+            kind = each.liveness.prop.kind
+            is_queued = bool(left) and kind is PropertyKind.RECOVERY is left[-1].liveness.prop.kind
+            if is_queued or not self._current.holds(each.liveness.strict_goal):
                 left.append(each)
         return left
 
-    def _search_short_cycles(self, pending: Iterable[LivenessInstance], since: int) -> None:
-        for each in pending:
-            if each.prop.kind is PropertyKind.EVENTUALLY:
-                self._search_fair_cycle(each, since, SMALL_SEARCH_STATES)
+    def _search_short_cycles(self, pending: Iterable[Obligation]) -> None:
+        for liveness, since in pending:
+            if liveness.prop.kind is PropertyKind.EVENTUALLY:
+                self._search_fair_cycle(liveness, since, SMALL_SEARCH_STATES)
 
-    def _confirm(
-        self, pending: Iterable[LivenessInstance], since: int, start: State, max_states: int
-    ) -> None:
-        """Search for a violation of each goal that was required in ``start``, the state after ``since`` steps."""
-        for each in pending:
-            if each.prop.kind is PropertyKind.EVENTUALLY:
-                is_decided = self._search_fair_cycle(each, since, max_states)
-            elif self._is_pending(each):
-                is_decided = self._search_recovery(
-                    each, len(self.walk.steps), self._current.save(), max_states
-                )
-            else:  # the goal is true now, or no longer required
-                is_decided = self._current.holds(each.strict_goal) or self._search_recovery(
-                    each, since, start, max_states
+    def _confirm(self, pending: Iterable[Obligation], max_states: int) -> None:
+        """Search for a violation of each obligation."""
+        for liveness, since in pending:
+            if liveness.prop.kind is PropertyKind.EVENTUALLY:
+                is_decided = self._search_fair_cycle(liveness, since, max_states)
+            else:
+                is_decided = self._current.holds(liveness.strict_goal) or self._search_recovery(
+                    liveness,
+                    len(self.walk.steps) if self._history.is_triggered(liveness) else since,
+                    max_states,
                 )
             if not is_decided:  # the search for each other goal would be as long
                 self.walk.is_unconfirmed = True
                 raise _WalkEnded
+            self.walk.confirmed.add(liveness.prop.name)
 
-    def _search_recovery(self, liveness: LivenessInstance, steps: int, start: State, max_states: int) -> bool:
-        """Fail if the goal is unreachable from ``start``, the state after ``steps``. Return whether it is found."""
-        outcome, states = search_from(self._current, start, liveness, max_states)
+    def _search_recovery(self, liveness: LivenessInstance, steps: int, max_states: int) -> bool:
+        """Fail if the goal is unreachable from the state after ``steps``. Return whether it is found."""
+        outcome, states = search_from(self._current, self._history.states[steps], liveness, max_states)
         self.work += states
         if outcome is Continuation.STUCK:
-            self._rewind(steps, start)
+            self._rewind(steps)
             self._fail(liveness.prop.name, LivenessViolation(liveness, steps))
         return outcome is Continuation.GOAL
 
@@ -360,20 +377,15 @@ class Walker:
         current = self._current
         if current.list_successors(self._repairing):
             return
+        self._search_short_cycles(self._history.list_open())  # the last fair steps may have triggered a goal
         for _ in range(STORM_STEPS[1] * self._actors):
             if self._is_final() or self._step(schedule, self._all) is None:
                 self._check_deadlock()
                 return
 
     def _check_deadlock(self) -> None:
-        """Fail if no step is enabled, the state is not final, and no bound excuses that."""
-        if self._current.list_successors(self._all):
-            return
-        problem, state = self.problem, self._current.save()
-        self.walk.is_terminal = True
-        # The interpreter also counts a step that changes nothing.
-        if not self._is_final() and not any(
-            True for each in problem.selection.transitions for _ in problem.evaluator.successors(state, each)
-        ):
-            for name in problem.find_decided(state, at_end=True):
-                self._fail(name)
+        """Fail if the current state is a deadlock."""
+        if not self._current.list_successors(self._all):
+            self.walk.is_terminal = True
+            if final := self.problem.evaluator.find_deadlock(self._current.save()):
+                self._fail(final.name)

@@ -44,6 +44,8 @@ def render_sarif(suites: Sequence[Suite]) -> bytes:
     resolve, read_cached = make_path_resolver(), lru_cache(_CACHED_FILES)(read_fingerprints)
     results = [_build_result(suite, case, indexes, resolve, read_cached) for suite, case in reported]
     run: dict[str, Any] = {"tool": {"driver": driver}, "results": results}
+    if notes := [_build_notification(suite, text) for suite in suites for text in suite.remarks]:
+        run["invocations"] = [{"executionSuccessful": True, "toolExecutionNotifications": notes}]
     if recordings := [
         {"status": suite.overall_status, "recording": sanitize_text(suite.name)}
         for suite in suites
@@ -57,6 +59,10 @@ def render_sarif(suites: Sequence[Suite]) -> bytes:
             "runs": [run],
         }
     )
+
+
+def _build_notification(suite: Suite, text: str) -> dict[str, Any]:
+    return {"level": "note", "message": {"text": _escape_message(sanitize_text(f"{text} ({suite.name})"))}}
 
 
 def _escape_message(text: str) -> str:

@@ -12,7 +12,7 @@ from zabcheck.reports.ci_formats.suite import (
     Suite,
     distribute_time,
     join_paragraphs,
-    list_copy_warnings,
+    list_warnings,
     wrap_sentences,
 )
 from zabcheck.reports.commands.check_summary import describe_verdict
@@ -51,7 +51,7 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         distribute_time(cases, result.seconds),
         remarks,
         asked or result.model,
-        warnings=list_copy_warnings(result.copy_warning),
+        warnings=list_warnings(result.caveats, result.copy_warning),
     )
 
 

@@ -121,7 +121,7 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
 def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
     """Yield why the main properties are vacuous; else why the others are, unless there are many reasons."""
     remarks = [remark for remark in result.typed_remarks if remark.kind is RemarkKind.VACUOUS]
-    main = set(list_main_properties(result))
+    main = {*list_main_properties(result), *result.vacuous}
     few = remarks if len(remarks) <= _MAX_VACUITY_REASONS else []
     for remark in [remark for remark in remarks if main.intersection(remark.properties)] or few:
         yield label_remark(remark, result.labels)

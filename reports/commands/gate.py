@@ -13,15 +13,13 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import PropertyLabels, format_names
-from zabcheck.reports.commands.guarantees import describe_vacuous
+from zabcheck.checker.result import Caveat, PropertyLabels, format_names
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import PlainConsole, print_wrapped
 from zabcheck.reports.tty.summary import (
     Field,
     Summary,
-    label_warnings,
     print_fields,
     print_next_commands,
     print_verdict,
@@ -64,6 +62,8 @@ class GateResult:
     seconds: float = 0.0
     evidence: Mapping[str, str] = field(default_factory=dict)  # file contents by name
     vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
+    undecided: Sequence[str] = ()  # see `CheckResult.undecided`
+    caveats: Sequence[str] = ()  # as the check's JSON report has them
     bounds: Mapping[str, Any] = field(default_factory=dict)
     hint: str = ""  # how to fix a check that could not run
     explanation: str = ""  # of a violation, an outage or an exception in a model
@@ -85,6 +85,12 @@ class GateResult:
         return tuple(filter(None, (self.warning, self.merging_warning)))
 
     @property
+    def shown_caveats(self) -> tuple[Caveat, ...]:
+        """The `caveats`, after the warnings that a check can print even if it ends without a result."""
+        warnings = (Caveat("Warning", text) for text in self.model_warnings)
+        return tuple(dict.fromkeys((*warnings, *map(Caveat.parse, self.caveats))))
+
+    @property
     def reason_with_hint(self) -> str:
         return f"{self.reason} ({self.hint})" if self.hint else self.reason
 
@@ -94,10 +100,11 @@ class GateResult:
 
     @property
     def caveat(self) -> str:
-        """The suffix that names a model's vacuous properties or a recording's unchecked guarantees, if any."""
-        if self.unchecked:
-            return f" (unchecked: {format_names(self.unchecked, self.labels)})"
-        return describe_vacuous(self.vacuous, self.labels)
+        """The suffix that names the vacuous and undecided properties, or a recording's unchecked guarantees."""
+        groups = {"vacuous": self.vacuous, "undecided": self.undecided, "unchecked": self.unchecked}
+        return "".join(
+            f" ({word}: {format_names(names, self.labels)})" for word, names in groups.items() if names
+        )
 
 
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
@@ -170,6 +177,7 @@ def summarize_gate(
     passed = [entry.result for entry in entries if entry.result.status == "passed"]
     weak_passes = {
         "vacuous": sum(bool(result.vacuous) for result in passed),
+        "with undecided properties": sum(bool(result.undecided) for result in passed),
         "with unchecked guarantees": sum(bool(result.unchecked) for result in passed),
     }
     caveat = ", ".join(f"{count:,} {words}" for words, count in weak_passes.items() if count)
@@ -232,9 +240,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
         console.print()
     for entry in passed:
         _print_marked_line(console, entry, entry.result.description + ", as expected" * entry.expects_failure)
-        not_covered = [Field("Not covered", text) for text in entry.result.not_covered]
-        warnings = (*entry.result.model_warnings, *entry.result.restart_risks)
-        print_fields(console, [*label_warnings(warnings), *not_covered])
+        print_fields(console, [Field(*caveat) for caveat in entry.result.shown_caveats])
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
     if any(entry.result.status == "failed" for entry in entries):
@@ -251,8 +257,10 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
-    fields = *label_warnings(result.model_warnings), Field("Action", result.hint)
-    width = len("Warning" if result.model_warnings else "Action")
+    explained = " ".join(explanation.split())
+    caveats = (Field(*each) for each in result.shown_caveats if each.text not in explained)
+    fields = *caveats, Field("Action", result.hint)
+    width = max(len(field.label) for field in fields)
     print_fields(console, [field for field in fields if field.text], width)
     commands = ("Rerun", entry.command), ("Search", entry.search)
     print_next_commands(console, [(label, command) for label, command in commands if command], width)

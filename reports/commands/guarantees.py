@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import SUITE_NAME, RemarkKind, format_names
+from zabcheck.checker.result import CAVEAT_LABELS, SUITE_NAME, RemarkKind, format_names
 from zabcheck.reports.commands.walks import describe_walks
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
@@ -15,15 +15,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
 
-_REMARK_LABELS = {
-    RemarkKind.VACUOUS: "Vacuous",
-    RemarkKind.NOT_COVERED: "Not covered",
-    RemarkKind.NOT_CHECKED: "Not checked",
-    RemarkKind.WARNING: "Warning",
-    RemarkKind.ASSUMPTION: "Assumes",
-    RemarkKind.MINOR_ASSUMPTION: "Assumes",
-    RemarkKind.DETAIL: "Note",
-}
+_REMARK_LABELS = CAVEAT_LABELS | {RemarkKind.DETAIL: "Note"}
 
 
 def describe_guarantees(result: CheckResult) -> Iterator[Field]:

@@ -11,13 +11,13 @@ from zabcheck.reports.ci_formats.suite import (
     Case,
     Status,
     Suite,
-    build_restart_warning,
     distribute_time,
     join_paragraphs,
-    list_copy_warnings,
+    list_warnings,
     wrap_sentences,
 )
 from zabcheck.reports.commands.validate_trace import describe_match
+from zabcheck.reports.text.caveats import list_caveats
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.guarantees import describe_unchecked
 from zabcheck.reports.text.lifecycle import format_lifecycle
@@ -71,7 +71,7 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
         names: the files and directories of the recording.
         command: the command line that repeats the validation.
     """
-    causes = _group_by_cause(outcome.findings)
+    causes, caveats = _group_by_cause(outcome.findings), list_caveats(outcome)
     cases = [_build_case(outcome, result, causes, command) for result in outcome.properties]
     cases = [replace(case, label=outcome.labels[case.name]) for case in cases]
     if outcome.status is not OverallStatus.HEALTHY:
@@ -79,11 +79,11 @@ def build_validation_suite(outcome: Outcome, names: Sequence[str], command: str 
     return Suite(
         " ".join(names),
         distribute_time(cases, outcome.seconds),
-        (*list_other_remarks(outcome), *(f"Not covered: {text}" for text in outcome.not_covered)),
+        (*list_other_remarks(outcome), *map(str, caveats)),
         names[0],
         outcome.status.value,
         format_status_headline(outcome),
-        (*list_copy_warnings(outcome.copy_warning), *map(build_restart_warning, list_restart_risks(outcome))),
+        list_warnings(caveats, outcome.copy_warning, list_restart_risks(outcome)),
     )
 
 

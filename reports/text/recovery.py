@@ -41,9 +41,10 @@ def _describe_risk(server: str, recovery: Recovery) -> str:
 
 
 def list_restart_risks(outcome: Outcome) -> list[str]:
-    """Return the warning for each server that serves, and whose next start would go wrong."""
+    """Return the warning for each serving server whose next start would go wrong, and that on a harmful order."""
     at_risk = (each for each in outcome.recoveries if each.is_only_at_risk)
-    return [_describe_risk(_name_server(outcome, each), each) for each in at_risk]
+    harm = outcome.restart and describe_restart_harm(outcome.restart)
+    return [*(_describe_risk(_name_server(outcome, each), each) for each in at_risk), *filter(None, [harm])]
 
 
 def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
@@ -93,7 +92,7 @@ def summarize_suite(
     rows = tuple(_summarize_scopes(queries, results))
     if results[-1].verdict != "holds":
         return replace(results[-1], suite=rows), queries[len(results) - 1]
-    if walks and not (walks.stop_reason and walks.stop_reason.cause is StopCause.WALKS_FINISHED):
+    if walks and not walks.has_finished_walks:
         return replace(walks, suite=rows), prepare_walks(queries[0])
     return replace(_combine(queries[0], results, walks), suite=rows), None
 
@@ -145,6 +144,7 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
         searches[-1],
         model=SUITE_NAME,
         scope=release,
+        original_scope=release,
         chosen=release,
         bounds=release,
         subject=format_subject(query.model.subject_in(query.varied_scope), {}, query.variants),
@@ -209,7 +209,7 @@ def _list_remarks(
         for remark in result.typed_remarks
         if remark.kind is RemarkKind.ASSUMPTION
         or not set(result.exemptions).isdisjoint(remark.properties)
-        or (result is walks and remark.kind is RemarkKind.NOT_COVERED)
+        or (result is walks and remark.kind in (RemarkKind.NOT_COVERED, RemarkKind.UNDECIDED))
     )
     gaps = suite.describe_gaps(scopes, walks.walks.drawn if walks and walks.walks else None)
     is_cut = any(remark.brief == BOUNDED_LIVENESS for result in results for remark in result.typed_remarks)

@@ -10,7 +10,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.result import PropertyLabels
 from zabcheck.model.properties import MODEL_GLOSSARY, STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.traces.results.status import SAFETY_DOUBTS
 
 if TYPE_CHECKING:
     from zabcheck.reports.ci_formats.suite import Status
@@ -42,9 +41,11 @@ _DESCRIPTIONS = {
     "not reproduced": "the bug is not reproduced",
     "reproduced": "the bug is reproduced",
 }
-# The overall statuses of a recording that only the expectation of a violation accepts.
-_UNSAFE_STATUSES = ("data loss", "diverged", "violation")
-_SAFETY_DOUBTS = tuple(kind.name.lower() for kind in SAFETY_DOUBTS)
+# The expectations that ``fail-on-vacuous`` applies to, with what it adds to their descriptions.
+_NOT_VACUOUS = {
+    ("check", "holds"): ", none vacuously",
+    ("simulate", NO_VIOLATION): ", and leave nothing vacuous or undecided",
+}
 # Property statuses whose JSON value does not read well in a sentence.
 _STATUS_WORDING = {"not decidable": "not checked (no evidence in the recording)"}
 
@@ -55,7 +56,9 @@ class Expectation:
 
     form: str  # a key of `EXPECTATION_PATTERNS[command]`
     name: str = ""  # the property or goal, if the form has one
-    fails_on_vacuous: bool = False  # applies to the form "holds" of a model check
+    fails_on_vacuous: bool = (
+        False  # applies to a model check that must hold, and to walks without a violation
+    )
     command: str = "check"
 
     def __str__(self) -> str:
@@ -68,7 +71,9 @@ class Expectation:
             return f"{self.name} is {'violated' if self._expects_violation else 'reached'}"
         if self._requires_guarantees:
             return f"{_DESCRIPTIONS['healthy']}, and both guarantees hold"
-        return _DESCRIPTIONS[self.form] + ", none vacuously" * self._rejects_vacuous
+        return (
+            _DESCRIPTIONS[self.form] + _NOT_VACUOUS.get((self.command, self.form), "") * self.fails_on_vacuous
+        )
 
     @property
     def brief(self) -> str:
@@ -92,9 +97,8 @@ class Expectation:
         """Compare with the command's JSON report, and return the status with a short description of the result."""
         if self.command == "bugs":
             return self._evaluate_bug(result)
-        if self.command == "simulate" and (count := result.get("clean_walks")):
-            status: Status = "passed" if self.form == NO_VIOLATION else "failed"
-            return status, f"{NO_VIOLATION} in {format_count(count, 'walk')}"
+        if self.command == "simulate" and result["has_finished_walks"]:
+            return self._evaluate_walks(result)
         if self.command == "validate" and not self._expects_violation:
             return self._evaluate_overall_status(result)
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}
@@ -127,18 +131,22 @@ class Expectation:
             return "failed", f"{self.name} is {_STATUS_WORDING.get(named_status, named_status)}"
         return "failed", str(verdict)
 
+    def _evaluate_walks(self, result: dict[str, Any]) -> tuple[Status, str]:
+        """Evaluate walks that all ended without a violation."""
+        description = f"{NO_VIOLATION} in {format_count(result['walks']['count'], 'walk')}"
+        if self.form != NO_VIOLATION or (self._rejects_vacuous and result["vacuous"]):
+            return "failed", description
+        return "undecided" if self._rejects_vacuous and result["undecided"] else "passed", description
+
     def _evaluate_overall_status(self, result: dict[str, Any]) -> tuple[Status, str]:
         """Evaluate ``holds``, ``healthy`` or ``conforms``. The last asks only for safety, so it accepts an outage."""
         status = result["status"]
         description = f"{status}: {result['headline']}"
         requires_health = self.form != "conforms"
-        if status in _UNSAFE_STATUSES or (requires_health and status == "outage"):
+        if result["safety"] == "unsafe" or (requires_health and status == "outage"):
             return "failed", description
-        if result["verdict"] == "inconclusive" and status != "healthy":
-            return "undecided", result["reason"]
-        kinds = {problem["kind"] for problem in result.get("problems", ())}
-        if (requires_health and status == "inconclusive") or not kinds.isdisjoint(_SAFETY_DOUBTS):
-            return "undecided", result["headline"]
+        if result["safety"] == "undecided" or (requires_health and status == "inconclusive"):
+            return "undecided", (status != "healthy" and result["reason"]) or result["headline"]
         if self._requires_guarantees and any(
             result["properties"].get(name) != "holds" for name in STATEMENT_BY_GUARANTEE
         ):
@@ -159,18 +167,11 @@ class Expectation:
 
     @property
     def _rejects_vacuous(self) -> bool:
-        return self.fails_on_vacuous and (self.command, self.form) == ("check", "holds")
+        return self.fails_on_vacuous and (self.command, self.form) in _NOT_VACUOUS
 
     @property
     def _expects_violation(self) -> bool:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
-
-
-def list_unchecked_guarantees(result: dict[str, Any]) -> list[str]:
-    """Return the guarantees that a validation's report leaves open. Beside a worse result, they do not matter."""
-    if result["status"] in _UNSAFE_STATUSES:
-        return []
-    return [name for name in STATEMENT_BY_GUARANTEE if result["properties"].get(name, "holds") != "holds"]
 
 
 def _format_subject(names: list[str]) -> str:

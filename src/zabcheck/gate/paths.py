@@ -13,6 +13,7 @@ from zabcheck.cli.overwrite import require_safe_outputs
 from zabcheck.cli.paths import INPUT_OPTIONS
 from zabcheck.gate.command import DEFAULT_EVIDENCE_DIRECTORY, DEFAULT_GATE_FILE
 from zabcheck.gate.config import expand_pattern, read_gate_file
+from zabcheck.input_limits import GATE_FILE_SIZE
 from zabcheck.model import MODEL_NAMES
 from zabcheck.model_loader import strip_function_name
 from zabcheck.option_parsing import as_tuple
@@ -61,7 +62,8 @@ def _read_paths(file: Path) -> tuple[list[str], str]:
 def _guess_inputs(file: Path) -> list[str]:
     """Return the quoted strings of an invalid gate file, since the gate still removes its earlier evidence."""
     try:
-        text = file.read_text(encoding="utf-8-sig", errors="replace")
+        with file.open(encoding="utf-8-sig", errors="replace") as stream:
+            text = stream.read(GATE_FILE_SIZE.maximum)
     except OSError:
         return []
     return re.findall(r"""["']([^"'\n]+)["']""", re.sub(r"(?m)^[ \t]*(?:#|evidence\b).*", "", text))

@@ -5,21 +5,17 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter
+from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.gate.expectation import NO_VIOLATION
 from zabcheck.reports.artifacts import DIAGRAM_NAME, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
-from zabcheck.reports.ci_formats.suite import (
-    Case,
-    Suite,
-    build_restart_warning,
-    build_warning,
-    join_paragraphs,
-)
+from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs, list_warnings
 from zabcheck.reports.commands.gate import GateEntry
 from zabcheck.reports.diagram.index import render_index_page
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
@@ -27,6 +23,7 @@ from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.checker.result import Caveat
     from zabcheck.gate.matrix import GateCheck
     from zabcheck.reports.commands.gate import GateResult
 
@@ -58,7 +55,9 @@ class GateReport:
                 "reason": result.reason_with_hint,
                 "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
                 "vacuous": list(result.vacuous),
+                "undecided": list(result.undecided),
                 "unchecked": list(result.unchecked),
+                "caveats": list(result.caveats),
                 "not_covered": list(result.not_covered),
                 "restart_risks": list(result.restart_risks),
                 "assumptions": list(result.assumptions),
@@ -77,28 +76,19 @@ class GateReport:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
-        names_by_omission: dict[str, list[str]] = {}
-        for case, (_, result) in zip(cases, self._results, strict=True):
-            for text in result.not_covered:
-                names_by_omission.setdefault(text, []).append(case.name)
-        remarks += tuple(
-            f"Not covered: {text} ({', '.join(names)})" for text, names in names_by_omission.items()
-        )
-        remarks += tuple(
-            f"Warning: {result.merging_warning} ({case.name})"
-            for case, (_, result) in zip(cases, self._results, strict=True)
-            if result.merging_warning
-        )
-        warnings = tuple(
-            build_warning(f"{case.name}: {result.warning}", self._locate(check, result, "warning"))
-            for case, (check, result) in zip(cases, self._results, strict=True)
-            if result.warning
-        ) + tuple(
-            build_restart_warning(f"{case.name}: {text}", self._locate(check, result, "warning"))
-            for case, (check, result) in zip(cases, self._results, strict=True)
-            for text in result.restart_risks
-        )
-        return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path), warnings=warnings)
+        names_by_caveat: dict[Caveat, list[str]] = {}
+        warnings: list[Case] = []
+        for case, (check, result) in zip(cases, self._results, strict=True):
+            for caveat in result.shown_caveats:
+                if caveat.label != "Warning":
+                    names_by_caveat.setdefault(caveat, []).append(case.name)
+            locations = self._locate(check, result, "warning")
+            warnings += (
+                replace(each, message=f"{case.name}: {each.message}", locations=locations)
+                for each in list_warnings(result.shown_caveats, result.warning, result.restart_risks)
+            )
+        remarks += tuple(f"{caveat} ({', '.join(names)})" for caveat, names in names_by_caveat.items())
+        return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path), warnings=tuple(warnings))
 
     @property
     def evidence_files(self) -> dict[str, bytes]:
@@ -159,7 +149,7 @@ class GateReport:
             f"Expected: {check.expected.description}",
             diagram_path,
             vacuous=result.status == "passed" and bool(result.vacuous),
-            is_warning=result.status == "passed" and bool(result.unchecked),
+            is_warning=result.status == "passed" and bool(result.unchecked or result.undecided),
         )
 
     def _locate(self, check: GateCheck, result: GateResult, kind: str) -> tuple[Location, ...]:
@@ -192,7 +182,7 @@ class GateReport:
 
 def _select_kind(check: GateCheck, result: GateResult) -> str:
     """Return the `Case.kind` of the command's cases that explain a check's result."""
-    is_vacuous = bool(result.vacuous) and check.expected.form == "holds"
+    is_vacuous = bool(result.vacuous) and check.expected.form in ("holds", NO_VIOLATION)
     if is_vacuous and result.status in ("passed", "failed") and not result.explanation:
         return "vacuous"
     return result.status

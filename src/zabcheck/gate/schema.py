@@ -53,7 +53,7 @@ def build_gate_schema() -> Schema:
         "default": "zabcheck-evidence",
     }
     tables[VACUOUS_KEY] = {
-        "description": 'fail a model check that expects "holds" if it reports vacuous properties',
+        "description": "do not pass a model check or random walks that report vacuous or undecided properties",
         "type": "boolean",
         "default": False,
     }

@@ -25,7 +25,7 @@ from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
-from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, NOT_COVERED_PROPERTY, record_copy_warning
+from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats
 from zabcheck.testing.schedule import Schedule
 from zabcheck.testing.state_merging import describe_missing_merging
 
@@ -92,9 +92,6 @@ class ModelAssertions:
         query, result = self._run_query()
         if result.verdict != "holds":
             _fail_check(self, query, result, "all checked properties to hold")
-        if result.vacuous:  # appears in pytest's JUnit XML
-            self.item.user_properties.append(("vacuous", ", ".join(result.vacuous)))
-        self.item.user_properties += [(NOT_COVERED_PROPERTY, text) for text in result.not_covered]
         return result
 
     def violated_by(self, name: str) -> CheckResult:
@@ -135,7 +132,7 @@ class ModelAssertions:
             if warning := describe_missing_merging(self.model.scope.__module__):
                 self.item.user_properties.append((MERGING_WARNING_PROPERTY, warning))
             result = run_and_explain(query, self.words.get("engine"))
-        record_copy_warning(self.item, result.copy_warning)
+        record_caveats(self.item, result)
         return query, result
 
 

@@ -7,15 +7,20 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
-    from zabcheck.checker.result import CopyWarning
+    from collections.abc import Iterable
+
+    from zabcheck.checker.result import CheckResult
     from zabcheck.testing.check_fixture import CheckFixture
     from zabcheck.testing.recording_fixture import RecordingFixture
+    from zabcheck.traces.results.outcome import Outcome
 
 RECORDINGS_MARKER = "recordings"
-# The user property that holds a `CopyWarning`. Python's warnings would fail a suite that runs with ``-W error``.
+# Caveats are user properties, because Python's warnings would fail a suite that runs with ``-W error``.
+CAVEAT_PROPERTY = "caveat"
+MERGING_WARNING_PROPERTY = "merging_warning"
+# These repeat some caveats, for programs that read pytest's JUnit XML.
 COPY_WARNING_PROPERTY = "copy_warning"
 RESTART_RISK_PROPERTY = "restart_risk"
-MERGING_WARNING_PROPERTY = "merging_warning"
 NOT_COVERED_PROPERTY = "not_covered"
 
 
@@ -41,19 +46,14 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
-    """List the warnings of all tests, whatever their outcome, and what the passing checks leave out."""
-    warnings = _collect_tests(
-        terminalreporter, COPY_WARNING_PROPERTY, MERGING_WARNING_PROPERTY, RESTART_RISK_PROPERTY
-    )
-    gaps = _collect_tests(terminalreporter, NOT_COVERED_PROPERTY)
-    if warnings or gaps:
+    """List the caveats of all tests, whatever their outcome."""
+    if tests_by_text := _collect_tests(terminalreporter, MERGING_WARNING_PROPERTY, CAVEAT_PROPERTY):
         from zabcheck.checker.diagnostics import abbreviate_names  # noqa: PLC0415 - only where it is used
         from zabcheck.reports.text.job_log import escape_line  # noqa: PLC0415 - as above
 
         terminalreporter.section("zabcheck warnings", yellow=True)
-        for label, tests_by_text in (("", warnings), ("Not covered: ", gaps)):
-            for text, tests in tests_by_text.items():
-                terminalreporter.line(escape_line(f"{abbreviate_names(list(tests))}: {label}{text}"))
+        for text, tests in tests_by_text.items():
+            terminalreporter.line(escape_line(f"{abbreviate_names(list(tests))}: {text}"))
 
 
 def _collect_tests(terminalreporter: pytest.TerminalReporter, *names: str) -> dict[str, dict[str, None]]:
@@ -67,10 +67,16 @@ def _collect_tests(terminalreporter: pytest.TerminalReporter, *names: str) -> di
     return tests
 
 
-def record_copy_warning(item: pytest.Item, warning: CopyWarning | None) -> None:
-    """Attach a result's warning to the test, for the terminal summary and pytest's JUnit XML."""
-    if warning and (entry := (COPY_WARNING_PROPERTY, str(warning))) not in item.user_properties:
-        item.user_properties.append(entry)
+def record_caveats(item: pytest.Item, result: CheckResult | Outcome) -> None:
+    """Attach a result's caveats to the test, for the terminal summary and pytest's JUnit XML."""
+    values: dict[str, Iterable[object]] = {
+        CAVEAT_PROPERTY: result.caveats,
+        COPY_WARNING_PROPERTY: [result.copy_warning],
+        NOT_COVERED_PROPERTY: result.not_covered,
+        "vacuous": [", ".join(getattr(result, "vacuous", ()))],
+    }
+    entries = ((name, str(value)) for name in values for value in values[name] if value)
+    item.user_properties += [entry for entry in entries if entry not in item.user_properties]
 
 
 @pytest.fixture

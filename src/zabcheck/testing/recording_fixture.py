@@ -21,8 +21,8 @@ from zabcheck.reports.commands.validate_suite import build_validation_suite
 from zabcheck.reports.text.recovery import list_restart_risks
 from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
-from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_copy_warning
-from zabcheck.traces.results.status import SAFETY_DOUBTS, Status
+from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_caveats
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -66,11 +66,18 @@ class RecordingFixture:
     def outcome(self) -> Outcome:
         """The outcome of ``zabcheck validate``."""
         with fail_on_checker_error():
-            if self._options.get("model") is not None:
-                return self._validate_with_model()
-            require_known_options(self._options, (*RECORDING_OPTIONS, "model", *LIMIT_OPTIONS))
-            options = {name: self._options[name] for name in RECORDING_OPTIONS if name in self._options}
-            return validate(self.path, limits=parse_limits(self._options), **options)
+            outcome = self._validate() if self._options.get("model") is None else self._validate_with_model()
+        if self._item:
+            record_caveats(self._item, outcome)
+            self._item.user_properties += [
+                (RESTART_RISK_PROPERTY, text) for text in list_restart_risks(outcome)
+            ]
+        return outcome
+
+    def _validate(self) -> Outcome:
+        require_known_options(self._options, (*RECORDING_OPTIONS, "model", *LIMIT_OPTIONS))
+        options = {name: self._options[name] for name in RECORDING_OPTIONS if name in self._options}
+        return validate(self.path, limits=parse_limits(self._options), **options)
 
     def _validate_with_model(self) -> Outcome:
         """Validate against the option ``model``. A relative path starts at the test file's directory."""
@@ -81,7 +88,7 @@ class RecordingFixture:
         model = load_model(source)
         bounds = [field.name for field in dataclasses.fields(model.scope)]
         require_known_options(options, (*MODEL_OPTIONS, *bounds))
-        outcome = validate(
+        return validate(
             self.path,
             model=model,
             scope={name: options[name] for name in bounds if name in options},
@@ -91,12 +98,6 @@ class RecordingFixture:
             clock_skew=options.get("clock_skew", 0),
             limits=parse_limits(options),
         )
-        if self._item:
-            record_copy_warning(self._item, outcome.copy_warning)
-            self._item.user_properties += [
-                (RESTART_RISK_PROPERTY, text) for text in list_restart_risks(outcome)
-            ]
-        return outcome
 
     def healthy(self) -> Outcome:
         """Assert that the overall status is ``healthy``: no data loss, divergence, violation or outage."""
@@ -108,12 +109,10 @@ class RecordingFixture:
     def conforms(self) -> Outcome:
         """Assert that the recording conforms, without data loss or divergence. An outage only causes a warning."""
         outcome = self.outcome
-        is_unsafe = outcome.status in (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
-        has_doubt = any(problem.kind in SAFETY_DOUBTS for problem in outcome.problems)
-        if is_unsafe or has_doubt or (outcome.verdict != "conforms" and outcome.status is not Status.HEALTHY):
+        if outcome.safety != "safe":
             has_model = self._options.get("model") is not None
             condition = "to the model" if has_model else "without data loss or divergence"
-            self._fail(f"the recording to conform {condition}", undecided=not is_unsafe)
+            self._fail(f"the recording to conform {condition}", undecided=outcome.safety == "undecided")
         if outcome.status is Status.OUTAGE:
             warnings.warn(f"{self.path.name}: {format_status_line(outcome)}", stacklevel=2)
         return outcome

@@ -1,0 +1,28 @@
+"""The caveats of a validation, which every front end shows."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from zabcheck.checker.dsl.report_data import CAVEAT_LABELS, Caveat
+from zabcheck.reports.text.guarantees import describe_unchecked
+from zabcheck.reports.text.status import list_status_fields
+
+if TYPE_CHECKING:
+    from zabcheck.traces.results.outcome import Outcome
+
+
+def list_caveats(outcome: Outcome) -> tuple[Caveat, ...]:
+    """Return the lines of the report that qualify its status, and the guarantees that lack evidence."""
+    diagnosis, state = list_status_fields(outcome)
+    fields = (
+        *(("Warning", text) for text in outcome.assumptions),
+        *diagnosis,
+        *state,
+        *(("Not covered", text) for text in outcome.not_covered),
+        *(
+            ("Not checked", f"{outcome.labels[each.property.name]} ({describe_unchecked(outcome, each)})")
+            for each in outcome.open_guarantees
+        ),
+    )
+    return tuple(dict.fromkeys(Caveat(*field) for field in fields if field[0] in CAVEAT_LABELS.values()))
