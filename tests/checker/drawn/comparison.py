@@ -1,0 +1,90 @@
+"""Runs all comparisons on the model of one seed."""
+
+import hashlib
+import math
+import os
+import traceback
+from contextlib import ExitStack, chdir, contextmanager
+from pathlib import Path
+from unittest import mock
+
+from tests.checker.drawn.command_line import compare_command
+from tests.checker.drawn.gate import compare_gate, run_checks_in_process
+from tests.checker.drawn.pytest_run import PytestRun
+from tests.checker.drawn.replays import compare_replayed_traces, compare_stored_violation
+from tests.checker.drawn.searches import compare_searches
+from tests.checker.drawn.step_logs import compare_step_log
+from tests.checker.drawn.stepping import compare_stepping
+from tests.checker.drawn.trial import Disagreement, Trial
+from tests.checker.drawn.walks import FEW_WALKS, compare_walks, format_walk_flags
+
+
+def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
+    """Return the finished `Trial` of ``seed``, whose files are in the empty ``folder``."""
+    trial = Trial(seed, folder, warms_caches=warms_caches)
+    with ExitStack() as stack:
+        stack.enter_context(chdir(folder))
+        stack.enter_context(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(Path.cwd() / "cache")))
+        # The cross-check would double the time, and the oracle also runs the model on plain objects.
+        stack.enter_context(mock.patch("zabcheck.checker.run.has_user_code", return_value=False))
+        if warms_caches:
+            stack.enter_context(_cache_drawn_models())
+        if not starts_processes:
+            stack.enter_context(run_checks_in_process())
+        with _report_crash(trial):
+            _compare_everything(trial)
+    return trial
+
+
+def _compare_everything(trial):
+    query, tests = trial.case.query, PytestRun(trial)
+    searched, full_result = compare_searches(trial)
+    walked = compare_walks(trial)
+    trial.observed.update(f"oracle: property {verdict}" for verdict in trial.full_answer.verdicts.values())
+    trial.observed[f"oracle: query {trial.answer.verdict}"] += 1
+    trial.observed.update(f"search: {prop.status}" for prop in searched.properties.values())
+    trial.observed.update(f"caveat: {caveat.label}" for caveat in (*searched.caveats, *walked.caveats))
+    passes = searched.verdict == "holds"
+    tests.add_assertion(
+        "fixture", query, "holds()", passes=passes, caveats=searched.caveats if passes else None
+    )
+    traces = [trace for trace in (full_result.counterexample, *full_result.other_violations) if trace]
+    walk_command = trial.format_command("simulate", query, *format_walk_flags(trial, FEW_WALKS))
+    for compare, *arguments in (
+        (compare_command, trial.format_command("check", query), searched),
+        (compare_command, walk_command, walked),
+        (compare_gate, searched),
+        (compare_gate, walked),
+        (compare_stepping, tests, traces),
+        (compare_replayed_traces, traces),
+        (compare_stored_violation, tests),
+        (compare_step_log,),
+    ):
+        with _report_crash(trial):
+            compare(trial, *arguments)
+    tests.compare()
+
+
+@contextmanager
+def _report_crash(trial):
+    try:
+        yield
+    except Exception:  # noqa: BLE001 - one crash must not hide the other comparisons
+        trial.disagreements.append(Disagreement("crash", traceback.format_exc(-4), "an exception", "none"))
+
+
+@contextmanager
+def _cache_drawn_models():
+    """Cache the tables of drawn models as those of built-in ones. A drawn model depends on nothing but its file."""
+
+    def hash_code(model, scope):
+        source = Path(model.transitions["t0"].function.__code__.co_filename).read_text()
+        return hashlib.sha256(f"{source}{scope}".encode()).hexdigest()
+
+    with (
+        mock.patch("zabcheck.checker.native_engine.persistence.tables.hash_shipped_code", hash_code),
+        mock.patch(
+            "zabcheck.IMPORTED_AT_NS", math.inf
+        ),  # otherwise, an edit during a long run disables the cache
+    ):
+        yield

@@ -1,0 +1,104 @@
+"""Compares the gate and its reports with the result that Python gets, with and without ``fail-on-vacuous``."""
+
+import html
+import json
+import re
+import subprocess
+import sys
+from contextlib import contextmanager
+from pathlib import Path
+from unittest import mock
+from xml.etree import ElementTree as ET
+
+from tests.checker.drawn.command_line import list_missing, run_command
+from tests.checker.drawn.oracle import LIVENESS_KINDS
+from tests.checker.drawn.walks import FEW_WALKS
+from zabcheck.gate import process
+
+EXIT_CODES = {"passed": 0, "failed": 1, "undecided": 3}
+MARKS = {"✓": "passed", "✗": "failed", "?": "undecided"}
+STATUS_BY_JUNIT_TAG = {"failure": "failed", "error": "undecided"}
+
+
+@contextmanager
+def run_checks_in_process():
+    """Let the gate run its checks in this process, because starting Python costs many times more than a check."""
+
+    def start(command, **_):
+        with mock.patch.object(process, "exit_with_parent"), mock.patch.object(sys, "path", [*sys.path]):
+            writes_no_bytecode = sys.dont_write_bytecode
+            exit_code = process._run(*command[command.index(process.__name__) + 1 :])  # noqa: SLF001 - its main function
+            sys.dont_write_bytecode = writes_no_bytecode
+        return mock.Mock(returncode=exit_code, communicate=lambda: ("", ""))
+
+    with mock.patch("zabcheck.gate.runner.subprocess", mock.Mock(subprocess, Popen=start)):
+        yield
+
+
+def compare_gate(trial, result):
+    """Compare a gate whose only table is the drawn query, as a search or as the walks of ``result``."""
+    table = {"model": trial.file, **trial.case.query.keywords}
+    # In a gate file, only a nested list repeats an option.
+    table = {key: [value] if isinstance(value, list) else value for key, value in table.items()}
+    table |= {"seed": trial.seed, "walks": FEW_WALKS} if result.walks else {"expect": "holds"}
+    command = "simulate" if result.walks else "check"
+    for is_strict in (False, True):
+        file = Path(f"{command}{'-strict' * is_strict}.toml")
+        lines = [f"fail-on-vacuous = {json.dumps(is_strict)}", f"[[{command}]]"]
+        file.write_text(
+            "\n".join([*lines, *(f"{key} = {json.dumps(value)}" for key, value in table.items()), ""])
+        )
+        status = (_predict_walks if result.walks else _predict_search)(trial, result, is_strict=is_strict)
+        trial.observed[f"gate: {file.stem} {status}"] += 1
+        _compare_reports(trial, f"gate of {command}", f"zabcheck gate {file}", result, status)
+
+
+def _predict_search(trial, result, *, is_strict):
+    if result.verdict != "holds":
+        return "failed" if result.verdict == "violated" else "undecided"
+    is_empty = not trial.answer.list_with_verdict("holds", "reached")
+    return "failed" if is_strict and (result.vacuous or is_empty) else "passed"
+
+
+def _predict_walks(trial, result, *, is_strict):
+    answer = trial.answer
+    if result.verdict == "violated":
+        return "failed"
+    if set(answer.verdicts) <= {*answer.list_names("goal"), *answer.list_with_verdict("not checked")}:
+        return "undecided"
+    if not result.walks.steps:
+        return "undecided"
+    if is_strict and result.vacuous:
+        return "failed"
+    required = answer.list_names(*LIVENESS_KINDS, *["goal"] * bool(trial.case.query.properties))
+    is_undecided = any(result.properties[name].status == "undecided" for name in required)
+    return "undecided" if is_strict and is_undecided else "passed"
+
+
+def _compare_reports(trial, kind, command, result, status):
+    run = run_command(f"{command} --jobs=1 --junit=gate.xml --markdown=gate.md")
+    (cell,) = run.document["cells"]
+    junit, markdown = ET.parse("gate.xml").getroot(), Path("gate.md").read_text()  # noqa: S314 - our own report
+    (case,) = junit.iter("testcase")
+    markdown_marks = MARKS | ({"✓": "passed without a warning", "!": "passed"} if result.vacuous else {})
+    statuses = {
+        "exit code": next(
+            (name for name, code in EXIT_CODES.items() if code == run.exit_code), run.exit_code
+        ),
+        "JSON": cell["status"],
+        "terminal": MARKS.get(re.search(r"^(\S) \S+\.toml:", run.screen, re.MULTILINE)[1]),
+        "JUnit": next((name for tag, name in STATUS_BY_JUNIT_TAG.items() if case.findall(tag)), "passed"),
+        "Markdown": markdown_marks.get(re.search(r"^\| ([^ |])", markdown, re.MULTILINE)[1]),
+    }
+    trial.expect(
+        f"{kind}: status", f"{command} ({cell['reason']})", statuses, dict.fromkeys(statuses, status)
+    )
+    expected = {"caveats": list(map(str, result.caveats)), "vacuous": list(result.vacuous)}
+    trial.expect(f"{kind}: JSON", command, {key: cell.get(key) for key in expected}, expected)
+    outputs = {
+        "JUnit": " ".join(text for each in junit.iter() for text in (each.text or "", *each.attrib.values())),
+        "Markdown": html.unescape(re.sub(r"\\(\W|_)", r"\1", markdown)),
+    } | ({"terminal": run.screen} if status == "passed" else {})
+    for name, output in outputs.items():
+        missing = list_missing([caveat.text for caveat in result.caveats], output)
+        trial.expect(f"{kind}: caveats missing in {name}", command, missing, [])

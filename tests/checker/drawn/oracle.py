@@ -1,0 +1,168 @@
+"""Gives the answer to a query on a drawn model that the manual prescribes. It imports nothing of zabcheck."""
+
+from dataclasses import dataclass, field
+from functools import cache, cached_property
+
+from tests.checker.drawn.plain_dsl import ReadRecorder, load_model
+from tests.checker.drawn.state_graph import StateGraph
+
+SAFETY_KINDS = ("invariant", "step_property", "assertion", "final")
+LIVENESS_KINDS = ("eventually", "recoverable")
+
+
+@dataclass(frozen=True)
+class Query:
+    """The options that a user sets, the variants, and the selected properties."""
+
+    options: dict = field(default_factory=dict)
+    variants: tuple = ()
+    properties: tuple = ()
+
+    @property
+    def keywords(self):
+        """The query as the arguments of the pytest fixture."""
+        lists = {"variant": list(self.variants), "property": list(self.properties)}
+        return self.options | {name: values for name, values in lists.items() if values}
+
+    @property
+    def flags(self):
+        return [
+            *(f"--{name}={value}" for name, value in self.options.items()),
+            *(f"--variant={name}" for name in self.variants),
+            *(f"--property={name}" for name in self.properties),
+        ]
+
+
+class Oracle:
+    def __init__(self, source):
+        self.model = load_model(source)
+        self.properties = {p.name: p for p in self.model.select(*SAFETY_KINDS, *LIVENESS_KINDS, "goal")}
+        self._build_graph = cache(lambda scope: StateGraph(self.model, scope))
+
+    def answer(self, query):
+        options = self._widen_options(query)
+        scope = self.model.scope(**options)
+        for name in query.variants:
+            scope = self.model.declarations[name].function(scope)
+        return Answer(self.properties, query.properties, options, self._build_graph(scope))
+
+    def _widen_options(self, query):
+        """Return all options before the variants apply. Unset ones have the values that the query needs."""
+        variants = [self.model.declarations[name] for name in query.variants]
+        selected = [self.properties[name] for name in query.properties]
+        catching = [self.properties[name] for variant in variants for name in variant.caught_by]
+        options = vars(self.model.scope()).copy()
+        for variant in variants:
+            options |= variant.needs
+        for needs in (
+            *(prop.needs for prop in selected or catching),
+            *(self.properties[prop.exercised_by].reached_with for prop in selected if prop.exercised_by),
+        ):
+            options |= {name: max(value, options[name]) for name, value in needs.items()}
+        return options | query.options
+
+
+class Answer:
+    """The result of an exhaustive search that continues after a violation."""
+
+    def __init__(self, properties, selected, options, graph):
+        self._properties, self._selected, self.options, self.graph = properties, selected, options, graph
+        self._stalls = [prop for prop in properties.values() if prop.exempts]
+        self._exempt = set().union(*map(self._find_satisfying, self._stalls))
+
+    @cached_property
+    def verdicts(self):
+        """The verdict of each property that a result lists."""
+        by_default = [name for name, prop in self._properties.items() if not (prop.opt_in or prop.exempts)]
+        return {name: self._decide(self._properties[name]) for name in self._selected or by_default}
+
+    @property
+    def verdict(self):
+        """Only selected goals count, and an unreached one only if all other properties are decided."""
+        found = {
+            self.verdicts[name] for name in self._selected or self.list_names(*SAFETY_KINDS, *LIVENESS_KINDS)
+        }
+        if "violated" not in found and "incomplete" in found:
+            return "incomplete"
+        return "violated" if found & {"violated", "unreached"} else "holds"
+
+    def list_names(self, *kinds):
+        return [name for name in self.verdicts if self._properties[name].kind in kinds]
+
+    def list_with_verdict(self, *verdicts):
+        return [name for name, verdict in self.verdicts.items() if verdict in verdicts]
+
+    def is_ever_true(self, name):
+        """Return whether a reachable state satisfies a goal, or the goal of a liveness property."""
+        prop = self._properties[name]
+        return bool(self._find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self._exempt))
+
+    def is_never_triggered(self, name):
+        """Return whether no run reaches the property's coverage goal or condition, or evaluates the assertion."""
+        prop, graph = self._properties[name], self.graph
+        if prop.exercised_by and not self.is_ever_true(prop.exercised_by):
+            return True
+        if prop.kind == "assertion":
+            return not any(name in edge.evaluated for edges in graph.edges for edge in edges)
+        return not any(graph.find_states(prop.when, each) for each in prop.list_arguments(graph.scope))
+
+    def is_vacuous(self, name):
+        if self.verdicts[name] != "holds" or name == "Deadlock":
+            return False
+        return self.is_never_triggered(name) or self._reads_only_constants(self._properties[name])
+
+    def _reads_only_constants(self, prop):
+        if prop.kind == "assertion":
+            return False
+        reads, scope = set(), self.graph.scope
+        state = ReadRecorder(self.graph.states[0], reads)
+        states = (state, state) if prop.kind == "step_property" else (state,)
+        for arguments in prop.list_arguments(scope):
+            if not prop.function(*states, *arguments) and prop.kind in LIVENESS_KINDS:
+                any(
+                    stall.function(state, *each)
+                    for stall in self._stalls
+                    for each in stall.list_arguments(scope)
+                )
+        return reads.isdisjoint(self.graph.varying_fields)
+
+    def _find_satisfying(self, prop):
+        """Return the states in which the predicate is true for some argument."""
+        graph = self.graph
+        return set().union(
+            *(graph.find_states(prop.function, each) for each in prop.list_arguments(graph.scope))
+        )
+
+    def _decide(self, prop):
+        graph = self.graph
+        instances = prop.list_arguments(graph.scope)
+        if any(getattr(graph.scope, name) < value for name, value in prop.needs.items()):
+            return "not checked"
+        if prop.kind == "goal":
+            may_lie_beyond = graph.cut and prop.name in self._selected
+            return (
+                "reached" if self.is_ever_true(prop.name) else "incomplete" if may_lie_beyond else "unreached"
+            )
+        if prop.kind in LIVENESS_KINDS:
+            found = {self._decide_liveness(prop, arguments) for arguments in instances}
+            return next(verdict for verdict in ("violated", "incomplete", "holds") if verdict in found)
+        if prop.kind == "invariant":
+            is_violated = any(
+                graph.find_states(prop.function, each) != graph.everything for each in instances
+            )
+        elif prop.kind == "final":
+            terminal = {number for number, edges in enumerate(graph.edges) if not edges}
+            is_violated = terminal - self._find_satisfying(prop) - self._exempt - graph.bounded - graph.cut
+        else:
+            is_violated = any(prop.name in edge.failed for edges in graph.edges for edge in edges)
+        return "violated" if is_violated else "holds"
+
+    def _decide_liveness(self, prop, arguments):
+        graph = self.graph
+        find_failing = graph.find_starving if prop.kind == "eventually" else graph.find_unrecoverable
+        goal = graph.find_states(prop.function, arguments) | self._exempt
+        triggered = graph.find_states(prop.when, arguments)
+        if triggered & find_failing(goal, graph.bounded | graph.cut):
+            return "violated"
+        required = triggered & graph.find_states(prop.spare_bounds) or triggered
+        return "incomplete" if required & find_failing(goal, set()) else "holds"

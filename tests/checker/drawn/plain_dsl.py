@@ -1,0 +1,186 @@
+"""Runs the source of a drawn model on plain Python objects. It imports nothing of zabcheck."""
+
+import sys
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from functools import partial, partialmethod
+from types import ModuleType, SimpleNamespace
+
+
+class DisabledError(Exception):
+    """A guard is false."""
+
+
+class BoundError(DisabledError):
+    """The false guard is a bound."""
+
+
+_running = SimpleNamespace(choices=[], sizes=[], assertions={})
+"""The current step: the indices that `choose` returns, its numbers of options, and the results of assertions."""
+
+
+def require(condition):
+    if not condition:
+        raise DisabledError
+
+
+def require_bound(condition):
+    if not condition:
+        raise BoundError
+
+
+def choose(options):
+    options = sorted(options, key=repr)
+    require(options)
+    position = len(_running.sizes)
+    _running.sizes.append(len(options))
+    if position == len(_running.choices):
+        _running.choices.append(0)
+    return options[_running.choices[position]]
+
+
+class SetOf(set):
+    def view(self, function, *arguments):
+        return function(frozenset(self), *arguments)
+
+    def of(self, _cls, **fields):
+        return tuple(each for each in self if fields.items() <= vars(each).items())
+
+
+@dataclass
+class Declaration:
+    """A transition, property, constraint or variant, with the keywords of its decorator."""
+
+    kind: str
+    name: str
+    function: Callable | None = None
+    over: Callable | None = None
+    fair: bool | str = True
+    fault: bool = False
+    intervention: bool = False
+    when: Callable | None = None
+    spare_bounds: Callable | None = None
+    exempts: str = ""
+    opt_in: bool = False
+    needs: dict = field(default_factory=dict)
+    exercised_by: str = ""
+    reached_with: dict = field(default_factory=dict)
+    caught_by: tuple = ()
+
+    def list_arguments(self, scope):
+        return [(each,) for each in self.over(scope)] if self.over else [()]
+
+
+class Model:
+    def __init__(self, _name, _description, scope):
+        self.scope = scope
+        self.declarations = {}
+
+    def select(self, *kinds):
+        return [each for each in self.declarations.values() if each.kind in kinds]
+
+    def _declare(self, kind, name="", _description="", **keywords):
+        def register(function):
+            declaration = Declaration(kind, name or function.__name__, function, **keywords)
+            self.declarations[declaration.name] = declaration
+            return function
+
+        return register
+
+    transition = partialmethod(_declare, "transition")
+    invariant = partialmethod(_declare, "invariant")
+    step_property = partialmethod(_declare, "step_property")
+    goal = partialmethod(_declare, "goal")
+    eventually = partialmethod(_declare, "eventually")
+    recoverable = partialmethod(_declare, "recoverable")
+    variant = partialmethod(_declare, "variant")
+
+    def initial(self, function):
+        self.list_initial_states = function
+
+    def identities(self, function):
+        return function
+
+    def final(self, function):
+        self._declare("final", "Deadlock")(function)
+
+    def constraint(self, function):
+        self._declare("constraint")(function)
+
+    def assertion(self, name, _description):
+        self.declarations[name] = Declaration("assertion", name)
+        return SimpleNamespace(check=partial(_record_assertion, name))
+
+
+def _record_assertion(name, condition, _describe):
+    _running.assertions[name] = _running.assertions.get(name, True) and bool(condition)
+
+
+def load_model(source):
+    """Execute ``source`` with this module's stand-ins for the names that it imports from zabcheck."""
+    module = ModuleType("plain_model")
+    vars(module).update(
+        Id=str,
+        Model=Model,
+        SetOf=SetOf,
+        choose=choose,
+        ignored=lambda *_: lambda cls: cls,
+        option=lambda default, _: default,
+        require=require,
+        require_bound=require_bound,
+    )
+    sys.modules[module.__name__] = module  # where dataclasses look up a class's module
+    exec(source.replace("from zabcheck", "# from zabcheck"), vars(module))  # noqa: S102 - our own generator wrote it
+    return module.model
+
+
+def run_step(function, state, arguments):
+    """Yield the next state and the results of its assertions for each combination of choices that is enabled.
+
+    The state is ``None`` if a bound disables the step.
+    """
+    choices = []
+    while True:
+        _running.choices, _running.sizes, _running.assertions = choices, [], {}
+        after = type(state)(**vars(state) | {"x": dict(state.x), "net": SetOf(state.net)})
+        try:
+            function(after, *arguments)
+        except BoundError:
+            yield None, {}
+        except DisabledError:
+            pass
+        else:
+            yield after, _running.assertions
+        while choices and choices[-1] + 1 == _running.sizes[len(choices) - 1]:
+            choices.pop()
+        if not choices:
+            return
+        choices[-1] += 1
+
+
+def list_fields(state):
+    """Return the values that identify a state, by field. The field ``seen`` is declared as ignored."""
+    counters = {("x", node): value for node, value in state.x.items()}
+    return counters | {"g": state.g, "owner": state.owner, "net": frozenset(state.net)}
+
+
+class ReadRecorder:
+    """Stands in for a state, and adds each field that is read to ``reads``, under its name in `list_fields`."""
+
+    def __init__(self, state, reads):
+        self._state, self._reads = state, reads
+        self.x, self.scope = _CounterRecorder(state.x, reads), state.scope
+
+    def __getattr__(self, name):
+        self._reads.add(name)
+        return getattr(self._state, name)
+
+
+@dataclass
+class _CounterRecorder:
+    counters: dict
+    reads: set
+
+    def __getitem__(self, node):
+        self.reads.add(("x", node))
+        return self.counters[node]

@@ -1,0 +1,105 @@
+"""Compares the exhaustive search with the oracle, for each engine and store, with symmetry, and after a checkpoint."""
+
+from pathlib import Path
+
+import zabcheck
+from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS
+from zabcheck.checker import Limits, Options, UsageError
+from zabcheck.model_loader import load_model
+
+STATUS_BY_VERDICT = {"not checked": "unchecked", "incomplete": "undecided"}
+
+
+def search(model, query, engine="native", **options):
+    options = Options(query.properties, **options)
+    return zabcheck.check(model, query.options, options, variant=query.variants, engine=engine)
+
+
+def compare_searches(trial):
+    """Return the results for the drawn query, and for all properties with all their counterexamples."""
+    model, query, draws = load_model(trial.file), trial.all_properties, trial.random
+    store, workers = draws.choice(("fingerprint", "exact")), draws.choice((1, 1, 1, 2))
+    full_result = _compare_search(trial, "native search", model, query, store=store, workers=workers)
+    if trial.seed % 3 == 0:
+        _compare_search(trial, "interpreted search", model, query, engine="interpreted")
+    symmetric = trial.select(
+        *(name for name in query.properties if _allows_symmetry(trial.oracle.properties[name]))
+    )
+    try:
+        _compare_search(trial, "symmetric search", model, symmetric, symmetry=True)
+    except UsageError as error:
+        trial.expect("symmetry is refused only if lopsided", str(error), trial.case.is_lopsided, True)
+    if not trial.case.is_lopsided and draws.random() < 0.4:
+        _compare_resumed_search(trial, model, symmetric, symmetry=True)
+    else:
+        _compare_resumed_search(trial, model, query)
+    return _compare_search(trial, "drawn query", model, trial.case.query, all_violations=False), full_result
+
+
+def _allows_symmetry(prop):
+    return prop.kind != "eventually" and not (prop.kind == "recoverable" and prop.over)
+
+
+def _compare_resumed_search(trial, model, query, **options):
+    checkpoint, limits = Path("checkpoint"), Limits(depth=trial.random.randint(1, 4))
+    search(model, query, all_violations=True, checkpoint=checkpoint, limits=limits, **options)
+    if checkpoint.exists():
+        _compare_search(trial, "resumed search", model, query, resume=checkpoint, **options)
+        checkpoint.unlink(missing_ok=True)
+
+
+def _compare_search(trial, kind, model, query, **options):
+    options = {"all_violations": True} | options
+    result = search(model, query, **options)
+    subject = f"{trial.format_command('check', query)} with {options}"
+    compare_result(trial, kind, subject, result, query, stops_early=not options["all_violations"])
+    if trial.warms_caches and result.engine == "native" and "resume" not in options:
+        cold, result = result, search(model, query, **options)
+        compare_result(
+            trial, f"warm {kind}", subject, result, query, stops_early=not options["all_violations"]
+        )
+        trial.expect("warm search: caveats", subject, result.caveats, cold.caveats)
+        # With two workers, a search that stops early evaluates more or fewer states by chance.
+        trial.expect("warm search: evaluations", subject, result.evaluations * result.is_exhaustive, 0)
+    return result
+
+
+def compare_result(trial, kind, subject, result, query, *, stops_early):
+    answer = trial.oracle.answer(query)
+    trial.expect(f"{kind}: verdict", subject, result.verdict, answer.verdict)
+    trial.expect(f"{kind}: scope", subject, result.scope, vars(answer.graph.scope))
+    verdicts = {name: prop.verdict for name, prop in result.properties.items()}
+    if stops_early and answer.list_with_verdict("violated"):
+        decided = {name: verdict for name, verdict in verdicts.items() if verdict != "incomplete"}
+        trial.expect(
+            f"{kind}: properties", subject, decided, {name: answer.verdicts[name] for name in decided}
+        )
+        return
+    trial.expect(f"{kind}: properties", subject, verdicts, answer.verdicts)
+    expected = {
+        name: "vacuous"
+        if answer.is_vacuous(name)
+        else STATUS_BY_VERDICT.get(answer.verdicts[name], "exercised")
+        for name in answer.list_names(*SAFETY_KINDS, *LIVENESS_KINDS)
+    }
+    trial.expect(
+        f"{kind}: statuses", subject, {name: result.properties[name].status for name in expected}, expected
+    )
+    if answer.verdict == "holds":
+        compare_caveats(trial, kind, subject, result)
+    # The checker counts a state again if the step to it violates an assertion or a step property.
+    if {"asserted", "step"}.isdisjoint(answer.list_with_verdict("violated")) and result.is_exhaustive:
+        states = result.symmetric_states or result.distinct_states
+        trial.expect(f"{kind}: states", subject, states, len(answer.graph.states))
+
+
+def compare_caveats(trial, kind, subject, result):
+    """Require that the caveats of a result without a violation name each property that was unchecked or vacuous."""
+    text = " ".join(map(str, result.caveats))
+    words = set(text.replace(",", " ").replace(";", " ").split())
+    unnamed = [
+        name
+        for name, prop in result.properties.items()
+        if prop.status in ("unchecked", "vacuous") and prop.kind != "goal" and name not in words
+    ]
+    trial.expect(f"{kind}: properties that no caveat names", f"{subject}: {text}", unnamed, [])

@@ -1,0 +1,56 @@
+"""Compares the stepper and the fixture's schedules with the oracle."""
+
+from tests.checker.drawn.oracle import SAFETY_KINDS
+from tests.checker.drawn.state_graph import find_reachable
+from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.model_loader import load_model
+
+MAX_STEPS = 12
+
+
+def compare_stepping(trial, tests, traces):
+    """``traces`` are the search's counterexamples. The schedules are added to ``tests``."""
+    model, answer, query = load_model(trial.file), trial.full_answer, trial.all_properties
+    safety = answer.list_names(*SAFETY_KINDS)
+    stepper = Stepper(model, model.scope(**answer.options), safety, query.variants)
+    states = find_reachable(
+        stepper.initial, lambda state: (each.state for each in stepper.list_successors(state))
+    )
+    violated = {
+        each.prop.name for state in states for each in stepper.evaluate_properties(state) if each.violated
+    }
+    verdicts = {name: "violated" if name in violated else "holds" for name in safety}
+    expected = {name: answer.verdicts[name] for name in safety}
+    trial.expect("stepper", trial.format_command("explore", query), verdicts, expected)
+
+    def add_schedule(kind, initial, steps, assertion, *, passes):
+        """The query selects nothing, so the assertion must enable a property that is opt-in or has needs."""
+        arguments = ", ".join([*map(repr, steps), f"initial={initial}"])
+        tests.add_assertion(kind, trial.select(), f"along({arguments}).{assertion}", passes=passes)
+
+    for trace in trial.random.sample(traces, min(2, len(traces))):
+        schedule = int(dict(trace.initial)["g"]), [step.name for step in trace.steps]
+        add_schedule("along a counterexample: keeps", *schedule, f"keeps({trace.property!r})", passes=False)
+        if trace.property in safety:
+            add_schedule(
+                "along a counterexample: violates", *schedule, f"violates({trace.property!r})", passes=True
+            )
+    if holding := [name for name in safety if expected[name] == "holds"]:
+        name = (
+            "Deadlock"
+            if "Deadlock" in holding and trial.random.random() < 0.5
+            else trial.random.choice(holding)
+        )
+        schedule = _draw_schedule(trial.random, stepper)
+        add_schedule("along a random run: keeps", *schedule, f"keeps({name!r})", passes=True)
+        add_schedule("along a random run: violates", *schedule, f"violates({name!r})", passes=False)
+
+
+def _draw_schedule(draws, stepper):
+    initial = draws.randrange(len(stepper.initial))
+    state, steps = stepper.initial[initial], []
+    while len(steps) < MAX_STEPS and (successors := stepper.list_successors(state)):
+        successor = draws.choice(successors)
+        state = successor.state
+        steps.append(successor.name)
+    return initial, steps
