@@ -3,6 +3,7 @@
 # ruff: noqa: T201 - a script prints its result
 
 import argparse
+import gc
 import os
 import shutil
 import sys
@@ -51,4 +52,5 @@ def main(arguments=None):
 
 
 if __name__ == "__main__":
+    gc.set_threshold(50_000)  # as in conftest.py
     sys.exit(main())

@@ -16,8 +16,8 @@ from tests.checker.drawn.walks import FEW_WALKS
 from zabcheck.gate import process
 
 EXIT_CODES = {"passed": 0, "failed": 1, "undecided": 3}
-MARKS = {"✓": "passed", "✗": "failed", "?": "undecided"}
-STATUS_BY_JUNIT_TAG = {"failure": "failed", "error": "undecided"}
+MARKS = {"✓": "passed", "✗": "failed", "?": "undecided", "–": "skipped"}
+STATUS_BY_JUNIT_TAG = {"failure": "failed", "error": "undecided", "skipped": "skipped"}
 
 
 @contextmanager
@@ -80,7 +80,6 @@ def _compare_reports(trial, kind, command, result, status):
     (cell,) = run.document["cells"]
     junit, markdown = ET.parse("gate.xml").getroot(), Path("gate.md").read_text()  # noqa: S314 - our own report
     (case,) = junit.iter("testcase")
-    markdown_marks = MARKS | ({"✓": "passed without a warning", "!": "passed"} if result.vacuous else {})
     statuses = {
         "exit code": next(
             (name for name, code in EXIT_CODES.items() if code == run.exit_code), run.exit_code
@@ -88,11 +87,12 @@ def _compare_reports(trial, kind, command, result, status):
         "JSON": cell["status"],
         "terminal": MARKS.get(re.search(r"^(\S) \S+\.toml:", run.screen, re.MULTILINE)[1]),
         "JUnit": next((name for tag, name in STATUS_BY_JUNIT_TAG.items() if case.findall(tag)), "passed"),
-        "Markdown": markdown_marks.get(re.search(r"^\| ([^ |])", markdown, re.MULTILINE)[1]),
+        "Markdown": MARKS.get(re.search(r"^\| ([^ |])", markdown, re.MULTILINE)[1]),
     }
-    trial.expect(
-        f"{kind}: status", f"{command} ({cell['reason']})", statuses, dict.fromkeys(statuses, status)
-    )
+    expected = dict.fromkeys(statuses, status)
+    if status == "passed" and result.vacuous:
+        expected |= {"JUnit": "skipped", "Markdown": "skipped"}
+    trial.expect(f"{kind}: status", f"{command} ({cell['reason']})", statuses, expected)
     expected = {"caveats": list(map(str, result.caveats)), "vacuous": list(result.vacuous)}
     trial.expect(f"{kind}: JSON", command, {key: cell.get(key) for key in expected}, expected)
     outputs = {

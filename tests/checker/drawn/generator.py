@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from textwrap import indent
 
-from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS, Oracle, Query
+from tests.checker.drawn.oracle import LIVENESS_KINDS, Oracle, Query
 from tests.checker.drawn.state_graph import TooLargeError
 
 MIN_STATES = 6
@@ -116,6 +116,8 @@ class Case:
     source: str
     repaired_source: str
     query: Query
+    failing_query: Query | None
+    """A query with a violation or an unreached goal, if the model has one. The repair often corrects it."""
     is_lopsided: bool
     """Whether the first node may have a bound where the others have a guard, which makes the model asymmetric."""
 
@@ -148,9 +150,11 @@ class _Generator:
         # Nearly every model violates some property, but the front ends differ most on a pass.
         if self._chance(0.7):
             source, query = self._make_pass(source, oracle, query)
-        if len(Oracle(source).answer(query).graph.states) < MIN_STATES:
+        oracle = Oracle(source)
+        if len(oracle.answer(query).graph.states) < MIN_STATES:
             return None
-        return Case(source, re.sub(*self._random.choice(REPAIRS), source), query, self._is_lopsided)
+        failing_query = self._draw_failing_query(oracle, query)
+        return Case(source, self._draw_repair(source, failing_query), query, failing_query, self._is_lopsided)
 
     def _chance(self, probability):
         return self._random.random() < probability
@@ -190,7 +194,7 @@ class _Generator:
         return _format_function(decorator, f"t{number}(s{', i' * has_parameter})", "\n".join(body))
 
     def _draw_properties(self):
-        yield self._draw_property("invariant", "inv", terms=3)
+        yield self._draw_property("invariant", "inv", terms=2)
         yield self._draw_property("invariant", "inv2", terms=4)
         coverage = ["reached_with={'limit': 3}"] * self._chance(0.3)
         yield self._draw_property("goal", "goal", *coverage, terms=2)
@@ -235,8 +239,7 @@ class _Generator:
 
     def _draw_query(self, oracle):
         options = {name: self._random.randint(1, 3) for name in ("limit", "quorum") if self._chance(0.4)}
-        names = [name for name in oracle.properties if name != "stall"]
-        selected = self._random.sample(names, self._random.choice((0, 0, 0, 1, 2, 3)))
+        selected = self._random.sample(oracle.selectable, self._random.choice((0, 0, 0, 1, 2, 3)))
         selected += ["goal"] * (bool(selected) and "goal" not in selected and self._chance(0.3))
         return Query(
             options | ({"audit": 1} if self._chance(0.1) else {}),
@@ -246,10 +249,9 @@ class _Generator:
 
     def _make_pass(self, source, oracle, query):
         """Return a source and a query that leave out the violated properties, and perhaps the inconclusive ones."""
-        options = oracle.answer(query).options | {"audit": 1}
-        names = tuple(prop.name for prop in oracle.model.select(*SAFETY_KINDS, *LIVENESS_KINDS))
-        answer = oracle.answer(Query(options, query.variants, names))
-        failing = answer.list_with_verdict("violated", *["incomplete"] * self._chance(0.6))
+        answer = oracle.answer(oracle.reselect(query, oracle.selectable))
+        failing = answer.list_with_verdict("violated", *["incomplete"] * self._chance(0.5))
+        failing = [name for name in failing if name != "goal"]  # a goal counts only if it is selected
         for name in failing:
             if name == "Deadlock":
                 source = re.sub(r"@model.final\n.*\n.*\n", "", source)
@@ -260,6 +262,21 @@ class _Generator:
                 source = re.sub(decorator, rf"\1{self._random.choice(SKIPPING_KEYWORDS)}, \2", source)
         selected = tuple(name for name in query.properties if name not in failing)
         return source, Query(query.options, query.variants, selected)
+
+    def _draw_failing_query(self, oracle, query):
+        if oracle.answer(query).verdict == "violated":
+            return query
+        names = oracle.answer(oracle.reselect(query, oracle.selectable)).list_with_verdict(
+            "violated", "unreached"
+        )
+        return oracle.reselect(query, [self._random.choice(names)]) if names else None
+
+    def _draw_repair(self, source, failing_query):
+        for repair in self._random.sample(REPAIRS, 4):
+            repaired = re.sub(*repair, source)
+            if not failing_query or Oracle(repaired).answer(failing_query).verdict != "violated":
+                break
+        return repaired
 
 
 def _format_function(decorator, signature, body):

@@ -37,6 +37,7 @@ class Oracle:
     def __init__(self, source):
         self.model = load_model(source)
         self.properties = {p.name: p for p in self.model.select(*SAFETY_KINDS, *LIVENESS_KINDS, "goal")}
+        self.selectable = tuple(name for name, prop in self.properties.items() if not prop.exempts)
         self._build_graph = cache(lambda scope: StateGraph(self.model, scope))
 
     def answer(self, query):
@@ -45,6 +46,11 @@ class Oracle:
         for name in query.variants:
             scope = self.model.declarations[name].function(scope)
         return Answer(self.properties, query.properties, options, self._build_graph(scope))
+
+    def reselect(self, query, properties):
+        """Return a query of ``properties`` with the steps of ``query``. It leaves ``audit`` to their needs."""
+        options = {name: value for name, value in self._widen_options(query).items() if name != "audit"}
+        return Query(options, query.variants, tuple(properties))
 
     def _widen_options(self, query):
         """Return all options before the variants apply. Unset ones have the values that the query needs."""

@@ -28,7 +28,7 @@ def compare_replayed_traces(trial, traces):
 
 def compare_stored_violation(trial, tests):
     """Store a violation with ``--json`` and ``--write-test``, and use both files. The tests are added to ``tests``."""
-    if not (query := _draw_failing_query(trial)):
+    if not (query := trial.case.failing_query):
         return
     has_walks = "goal" not in query.properties and trial.random.random() < 0.25
     flags = (*format_walk_flags(trial, FEW_WALKS), "--workers=1") if has_walks else ("--workers=1",)
@@ -60,13 +60,6 @@ def compare_stored_violation(trial, tests):
             exit_code = run_command(replay).exit_code
             expected = exit_code if exit_code in allowed else allowed[0]
             trial.expect(f"replay{suffix}", f"{command} --json=stored.json; {replay}", exit_code, expected)
-
-
-def _draw_failing_query(trial):
-    if trial.answer.verdict == "violated":
-        return trial.case.query
-    queries = [trial.select(name) for name in trial.full_answer.list_with_verdict("violated", "unreached")]
-    return trial.random.choice(queries) if queries else None
 
 
 def _list_replay_exit_codes(answer, *, has_walks, is_repaired):

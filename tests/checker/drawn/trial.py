@@ -5,7 +5,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 from tests.checker.drawn.generator import draw_case
-from tests.checker.drawn.oracle import Oracle, Query
+from tests.checker.drawn.oracle import Oracle
 
 
 @dataclass(frozen=True)
@@ -32,16 +32,14 @@ class Trial:
         (folder / self.repaired_file).write_text(self.case.repaired_source)
         self.oracle, self.repaired_oracle = Oracle(self.case.source), Oracle(self.case.repaired_source)
         self.answer = self.oracle.answer(self.case.query)
-        self.all_properties = self.select(*(name for name in self.oracle.properties if name != "stall"))
+        self.all_properties = self.select(*self.oracle.selectable)
         self.full_answer = self.oracle.answer(self.all_properties)
         self.compared = Counter()  # the number of comparisons, by kind
         self.observed = Counter()  # what occurred, such as a verdict, without being right or wrong
         self.disagreements = []
 
     def select(self, *properties):
-        """Return a query of ``properties`` that has the state graph of the drawn query."""
-        options = {name: value for name, value in self.answer.options.items() if name != "audit"}
-        return Query(options, self.case.query.variants, properties)
+        return self.oracle.reselect(self.case.query, properties)
 
     def format_command(self, command, query, *flags):
         return " ".join(("zabcheck", command, self.file, *query.flags, *flags))
