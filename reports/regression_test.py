@@ -18,6 +18,14 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 _LINE_WIDTH = 88  # the default of black and ruff
+_EARLIER_SIGNATURE = re.compile(
+    r"^Written by zabcheck check --write-test\.\n(zabcheck 0\.[1-5]\.|\Z)", re.MULTILINE
+)
+
+
+def has_varied_scope(docstring: str) -> bool:
+    """Return whether a release up to 0.5.0 generated this module, and so wrote the scope with the variants applied."""
+    return bool(_EARLIER_SIGNATURE.search(docstring))
 
 
 def generate_regression_test(result: CheckResult, model: str, initial: int = 0) -> str | None:
@@ -111,7 +119,8 @@ def _format_docstring_body(explanation: str, sentence: str) -> Iterator[str]:
 def _format_fixture_arguments(result: CheckResult, model: str, name: str) -> Iterator[str]:
     """Yield the fixture's arguments. All bounds are explicit, so that the steps stay valid if defaults change."""
     yield format_string_literal(model)
-    for option, value in result.scope.items():
+    for option, varied in result.scope.items():
+        value = (result.original_scope or {}).get(option, varied)
         yield f"{option}={format_string_literal(value) if isinstance(value, str) else value}"
     if len(result.variants) == 1:
         yield f"variant={format_string_literal(result.variants[0])}"

@@ -111,7 +111,8 @@ def test_api_cli_and_fixture_agree_on_check(
         for item in (value if isinstance(value, tuple) else [value])
     ]
     assert main(["check", query.model, *arguments, "--json", "result.json", "--quiet"]) in (0, 1, 3)
-    assert normalize(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields
+    origin = {"builtin": False} if query.model.endswith(".py") else {}  # the file's model has a built-in name
+    assert normalize(json.loads(Path("result.json").read_bytes())) == expected | RESULT.fields | origin
 
     claims = CheckFixture(project, request.node)(
         query.model, **{name.replace("-", "_"): v for name, v in query.options.items()}

@@ -111,6 +111,8 @@ class Model(Generic[C]):
         self.ensemble_spec: EnsembleSpec | None = None
         self.base: Model[Any] = self
         """The model of which this one is a preset; otherwise the model itself."""
+        self.original: Model[Any] = self
+        """The model from which this one differs only in the properties that it checks by default."""
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
         self.spare_bounds_note = ""
@@ -136,6 +138,7 @@ class Model(Generic[C]):
         preset.name, preset.sentence, preset.scope = name, sentence, scope
         preset.properties, preset.variants = dict(self.properties), dict(self.variants)
         preset._identities, preset.draw_options = list(self._identities), None
+        preset.original = preset
         preset._log = DeclarationLog(self.properties)
         return preset
 

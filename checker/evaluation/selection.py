@@ -235,6 +235,16 @@ def build_selection(
     )
 
 
+def add_to_defaults(model: Model[Any], scope: object, name: str | None) -> tuple[str, ...]:
+    """Return the ``names`` with which `build_selection` checks the default properties, and ``name`` if it is one."""
+    prop = model.properties.get(model.property_name(name or ""))
+    if prop is None or not prop.opt_in:
+        return ()
+    return tuple(
+        p.name for p in model.properties.values() if p is prop or not _read_setting(p, "opt_in", scope)
+    )
+
+
 def _read_exemptions(model: Model[Any], scope: object) -> dict[str, str]:
     """Return the text of ``exempts=`` for each goal that exempts its states in ``scope``."""
     goals = (p for p in model.properties.values() if p.exempts and p.is_applicable(scope))

@@ -5,13 +5,14 @@ Hypothesis is an optional dependency, and is imported only when a machine is bui
 
 from __future__ import annotations
 
+import warnings
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query
-from zabcheck.checker.stepping.stepper import Stepper
+from zabcheck.checker.stepping.stepper import SAFETY_KINDS, Stepper
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -34,7 +35,7 @@ def state_machine(
 
     pytest and unittest collect ``state_machine(model).TestCase``. Its rule ``take`` draws an enabled transition
     instance and its choices. The safety properties are checked after each step; a single run cannot decide goals or
-    liveness.
+    liveness, so naming one gives a warning.
 
     Args:
         model: the model to run.
@@ -51,7 +52,13 @@ def state_machine(
     except ImportError as error:
         raise UsageError("state_machine() needs Hypothesis", hint="run `pip install hypothesis`") from error
     query = build_query(model, scope, Options(properties=tuple(properties)), variant)
-    stepper = Stepper(model, query.scope, query.options.properties, query.variants)
+    stepper = Stepper(model, query.varied_scope, query.options.properties)
+    for name in query.options.properties:
+        if model.properties[name].kind not in SAFETY_KINDS:
+            text = (
+                f"selecting {query.labels[name]} has no effect, because one run cannot decide it; use check()"
+            )
+            warnings.warn(text, stacklevel=2)
     instances = stepper.evaluator.selection.transitions
 
     @lru_cache(_STATE_CACHE_SIZE)

@@ -16,7 +16,7 @@ from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.evaluator import Evaluator
-from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.evaluation.selection import add_to_defaults, build_selection
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import defer_preemption, raise_stop, run_within_limits
 from zabcheck.checker.suggestions import require_known
@@ -78,7 +78,8 @@ class LogValidation:
         self.interpretation = interpretation
         self.started = time.monotonic()
         model, scope = query.model, query.varied_scope
-        selection = build_selection(model, scope, allows_free_parameters=True)
+        names = add_to_defaults(model, scope, log.header.violates if log.header else None)
+        selection = build_selection(model, scope, names, allows_free_parameters=True)
         examples = {instance.name: instance for instance in selection.transitions}
         incomplete = {name for name, i in examples.items() if model.transitions[name].list_free_parameters(i)}
         self._selection = dataclasses.replace(

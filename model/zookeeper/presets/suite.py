@@ -60,7 +60,7 @@ class SuiteScope:
         if not self.added:
             return self.base
         model = self.base.make_preset(self.base.name, self.base.sentence, self.base.scope)
-        model.draw_options = self.base.draw_options
+        model.original, model.draw_options = self.base, self.base.draw_options
         for name in self.added:
             # A fair run can repeat an abstract election forever.
             is_eventual = model.properties[name].kind is PropertyKind.EVENTUALLY

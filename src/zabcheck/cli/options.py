@@ -23,7 +23,9 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.exploration.stored_query import StoredQuery
     from zabcheck.cli.arguments import CommandParser
+    from zabcheck.reports.result_reader import StoredResult
     from zabcheck.traces.ingest.redaction import Redactor
 
 
@@ -88,7 +90,7 @@ def add_model_file_option(parser: CommandParser) -> None:
     add_option(parser, "--model FILE", "the Python file of the model, if it is not a built-in one", dest="of")
 
 
-def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
+def load_result_model(file: str, name: str, path: str | None, *, builtin: bool | None = None) -> Model[Any]:
     """Load the model ``name`` that produced the result in ``file``: from ``path`` if given, else the built-in one."""
     if path is not None:
         model = run_phase("loading the model", lambda: load_model(path))
@@ -97,7 +99,7 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
                 f"--model: '{path}' defines model '{model.name}', but the result is for model '{name}'"
             )
         return model
-    if name not in (*MODEL_NAMES, *COMPONENTS):
+    if builtin is False or name not in (*MODEL_NAMES, *COMPONENTS):
         raise UsageError(
             f"'{file}' is a result for model '{name}', which is not built in",
             hint="give the model's Python file with --model",
@@ -105,10 +107,22 @@ def load_result_model(file: str, name: str, path: str | None) -> Model[Any]:
     return load_model(name)
 
 
+def read_result_query(model: Model[Any], result: StoredResult) -> StoredQuery:
+    """Return what a JSON report says about its query. Raise `UsageError` if its ``scope`` is invalid."""
+    from zabcheck.checker.exploration.stored_query import StoredQuery
+
+    if result.variants and result.original_scope is not None:
+        api.prepare_query(model, result.scope)
+        return StoredQuery(result.original_scope, result.variants)
+    return StoredQuery(result.scope, result.variants, is_varied=True, chosen=result.chosen or {})
+
+
 def print_remarks(query: Query, args: argparse.Namespace) -> None:
     """Print the query's remarks on standard error, for commands whose result does not include them."""
     for remark in () if args.quiet else query.remarks:
         print_stderr(f"zabcheck: note: {remark}")
+    if query.doubt:
+        print_stderr(f"zabcheck: warning: {query.doubt}")
 
 
 def add_engine_option(group: argparse._ActionsContainer) -> None:

@@ -8,10 +8,11 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import prepare_query, reads_recording, run_and_explain
+from zabcheck.api import accepts_zoo_cfg, reads_recording, restore_query, run_and_explain
 from zabcheck.checker.dsl.scope import format_title
 from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.stored_query import StoredQuery
 from zabcheck.model import RESTART_INPUTS
 from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
 from zabcheck.option_parsing import (
@@ -24,10 +25,12 @@ from zabcheck.option_parsing import (
 from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
+from zabcheck.reports.regression_test import has_varied_scope
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
 from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats
 from zabcheck.testing.schedule import Schedule
 from zabcheck.testing.state_merging import describe_missing_merging
+from zabcheck.traces.ingest.bundled import refers_to_bundled
 
 if TYPE_CHECKING:
     import pytest
@@ -58,17 +61,21 @@ class CheckFixture:
                 model = resolve_dotted_name(model, self._folder)
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
             loaded = load_model(self._folder / str(model) if is_file else model)
-            bounds = {*(f.name for f in scope_options(loaded.scope)), "quorum"}
-            bounds.update(RESTART_INPUTS if reads_recording(loaded) else ())
-            for name in REPORTING_OPTIONS & set(options):
+            inputs = RESTART_INPUTS if reads_recording(loaded) else ("quorum",) * accepts_zoo_cfg(loaded)
+            bounds = {*(f.name for f in scope_options(loaded.scope)), *inputs}
+            for name in (REPORTING_OPTIONS - bounds) & set(options):
                 raise UsageError(
                     f"the zabcheck fixture does not accept the option '{name}'",
                     hint="assertions such as `.holds()` return the result",
                 )
             require_known_options(options, {*bounds, *SEARCH_OPTIONS, "variant", "bug", "engine"})
             scope = {name: value for name, value in options.items() if name in bounds}
-            for name in {"quorum", *["recording", "jars"] * reads_recording(loaded)} & scope.keys():
-                scope[name] = str(self._folder / scope[name])
+            for name in {"quorum", "recording", "jars"}.intersection(inputs, scope):
+                path = self._folder / scope[name]
+                is_bundled = (
+                    name == "recording" and not path.exists() and refers_to_bundled([str(scope[name])])
+                )
+                scope[name] = str(scope[name] if is_bundled else path)
             model_argument = model if isinstance(model, str) else ""
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))
@@ -120,20 +127,35 @@ class ModelAssertions:
         """Return the same query, restricted to the property ``name``."""
         return replace(self, words=self.words | {"property": name})
 
+    @property
+    def _search_words(self) -> dict[str, Any]:
+        """The options that do not belong to the scope, which may have one with a name such as ``store``."""
+        return {name: value for name, value in self.words.items() if name not in self.scope}
+
     def _build_query(self, *properties: str, witness: str | None = None) -> Query:
-        variants = (*as_tuple(self.words.get("variant")), *as_tuple(self.words.get("bug")))
-        properties = (*as_tuple(self.words.get("property")), *properties)
-        options = parse_search_options(self.words | {"property": properties, "witness": witness})
-        return prepare_query(self.model, self.scope, options, variants)
+        words = self._search_words
+        variants = (*as_tuple(words.get("variant")), *as_tuple(words.get("bug")))
+        properties = (*as_tuple(words.get("property")), *properties)
+        options = parse_search_options(words | {"property": properties, "witness": witness})
+        stored = StoredQuery(self.scope, variants, _is_earlier_generated_test(self.item), is_editable=True)
+        return restore_query(self.model, stored, None, options)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         with fail_on_checker_error():
             query = self._build_query(*properties, witness=witness)
             if warning := describe_missing_merging(self.model.scope.__module__):
                 self.item.user_properties.append((MERGING_WARNING_PROPERTY, warning))
-            result = run_and_explain(query, self.words.get("engine"))
+            result = run_and_explain(query, self._search_words.get("engine"))
         record_caveats(self.item, result)
         return query, result
+
+
+def _is_earlier_generated_test(item: pytest.Item) -> bool:
+    """Return whether ``item`` is the test that a release up to 0.5.0 wrote, and not one that a user has added."""
+    module = getattr(item, "module", None)
+    if module is None or not has_varied_scope(module.__doc__ or ""):
+        return False
+    return next((name for name in vars(module) if name.startswith("test_")), None) == item.name
 
 
 def _fail_check(claims: ModelAssertions, query: Query, result: CheckResult, claim: str) -> NoReturn:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Protocol
 
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.stepping.stepper import PropertyStatus, StepNotEnabled, Stepper
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 
     import pytest
 
+    from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.query import Query
 
 
@@ -24,6 +26,8 @@ class _SearchAssertions(Protocol):
     def holds(self) -> object: ...
 
     def violated_by(self, name: str) -> object: ...
+
+    def _build_query(self) -> Query: ...
 
 
 class Schedule:
@@ -40,42 +44,48 @@ class Schedule:
         search: bool = False,
     ) -> None:
         self._restrict_to = restrict_to
-        self._search = search
+        self._search = search or bool(query.doubt)
         self._query = query
         self._steps = steps
         self._item = item
-        if not 0 <= initial < (count := len(self._build_stepper().initial)):
-            raise UsageError(
-                f"initial state {initial} does not exist",
-                hint=f"the highest index is {count - 1}",
-            )
         self._initial = initial
+        self._get_initial_state(Stepper(query.model, query.varied_scope))
 
     def keeps(self, name: str) -> None:
         """Assert that the property ``name`` holds along the schedule, up to the first disabled step.
 
         With ``search``, it must also hold in the whole scope. A step that the model does not define fails the test.
+        A search always decides a liveness property, and a goal that the schedule does not reach.
         """
-        violation, reached, blocked = self._replay(name)
-        if violation is not None:
-            fail_test(f"{name} to hold", f"after step {reached}, {violation}", self._query.title)
+        status, reached, blocked = self._replay(name)
+        if status is not None and status.violated:
+            fail_test(f"{name} to hold", f"after step {reached}, {status}", self._query.title)
         self._report_blocked(reached, blocked)
-        if self._search:
+        if status is None and self._needs_search(name):
             self._restrict_to(name).holds()
 
     def violates(self, name: str) -> None:
         """Assert that the schedule violates the property ``name``.
 
-        If a step is disabled, or with ``search``, a violation anywhere in the scope is accepted too.
+        If a step is disabled, or with ``search``, a violation anywhere in the scope is accepted too. A search always
+        decides a liveness property, and a goal that the schedule does not reach.
         """
-        violation, reached, blocked = self._replay(name)
-        if violation is not None:
+        status, reached, blocked = self._replay(name)
+        if status is not None:
+            if not status.violated:
+                fail_test(f"{name} to be unreachable", f"after step {reached}, {status}", self._query.title)
             return
         self._report_blocked(reached, blocked)
-        if blocked or self._search:
+        if blocked or self._needs_search(name):
             self._restrict_to(name).violated_by(name)
         else:
             fail_test(f"{name} to be violated", f"{name} holds after all {reached} steps", self._query.title)
+
+    def _needs_search(self, name: str) -> bool:
+        """Return whether a search was requested, or no finite run can violate the property."""
+        model = self._query.model
+        kind = model.properties[model.property_name(name)].kind
+        return self._search or kind in (*LIVENESS_KINDS, PropertyKind.GOAL)
 
     def _report_blocked(self, reached: int, blocked: str) -> None:
         """Add a note to the test's report if the schedule stopped at a disabled step."""
@@ -84,17 +94,30 @@ class Schedule:
             self._item.add_report_section("call", "zabcheck", note)
 
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:
-        """Return the first violation of ``name`` or ``None``, the number of steps taken, and why replay stopped."""
+        """Return the first status that violates or reaches ``name``, if any, the steps taken, and why it stopped."""
         with fail_on_checker_error():
-            return restart_on_dict_order(lambda: self._replay_with(self._build_stepper(), name))
+            return restart_on_dict_order(lambda: self._replay_with(self._build_stepper(name), name))
 
-    def _build_stepper(self) -> Stepper:
-        return Stepper(self._query.model, self._query.scope, variants=self._query.variants)
+    def _build_stepper(self, name: str) -> Stepper:
+        """Return a stepper that checks ``name``. A default property is not selected, which could widen bounds."""
+        model = self._query.model
+        stepper = Stepper(model, self._query.varied_scope)
+        prop = model.properties.get(model.property_name(name))
+        if prop is None or prop in stepper.evaluator.selection.checked:
+            return stepper
+        return Stepper(model, self._restrict_to(name)._build_query().varied_scope, (name,))  # noqa: SLF001
+
+    def _get_initial_state(self, stepper: Stepper) -> State:
+        if not 0 <= self._initial < (count := len(stepper.initial)):
+            raise UsageError(
+                f"initial state {self._initial} does not exist", hint=f"the highest index is {count - 1}"
+            )
+        return stepper.initial[self._initial]
 
     def _replay_with(self, stepper: Stepper, name: str) -> tuple[PropertyStatus | None, int, str]:
         for step in self._steps:
             stepper.resolve_step(step)  # rejects an unknown step, even after a disabled one
-        state = stepper.initial[self._initial]
+        state = self._get_initial_state(stepper)
         prerequisites = PrerequisiteTracker(stepper.evaluator)
         for number, step in enumerate(("", *self._steps)):
             try:
@@ -106,6 +129,7 @@ class Schedule:
                 if (early := prerequisites.take_before(state, instance)) is None:
                     return None, number - 1, f"{step}: {reason}"
                 state = stepper.take_step(early[1], step).state
-            if (status := stepper.get_status(state, name)).violated:
+            status = stepper.get_status(state, name)
+            if status.violated or (status.holds and status.prop.kind is PropertyKind.GOAL):
                 return status, number, ""
         return None, len(self._steps), ""

@@ -58,11 +58,12 @@ def _write_regression_test(
 
     initial, query = 0, find_trace_query(query, result)
     if result.counterexample:
-        stepper = Stepper(query.model, query.scope, variants=query.variants)
+        stepper = Stepper(query.model, query.varied_scope)
         initial = stepper.find_initial_index(result.counterexample.initial) or 0
-    files = {name: relative_to_test(path) for name, path in query.files.items()}
+    # A name that is not a file is that of a bundled recording.
+    files = {name: relative_to_test(path) for name, path in query.files.items() if Path(path).exists()}
     source = generate_regression_test(
-        dataclasses.replace(result, scope=result.scope | files),
+        dataclasses.replace(result, original_scope=(result.original_scope or {}) | files),
         relative_to_test(args.model)
         if is_model_path(args.model)
         else result.model

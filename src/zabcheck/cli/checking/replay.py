@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import prepare_query, validate
+from zabcheck.api import prepare_query, restore_query, validate
 from zabcheck.checker.counterexample.replay import (
     build_violation_context,
     confirm_violation,
@@ -17,7 +17,7 @@ from zabcheck.checker.counterexample.replay import (
     replay_trace,
     require_known_steps,
 )
-from zabcheck.checker.dsl.scope import format_flags, list_former_values
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.exploration.query import collect_explicit_values
@@ -33,6 +33,7 @@ from zabcheck.cli.options import (
     add_search_limits,
     load_result_model,
     print_remarks,
+    read_result_query,
     require_kazoo,
 )
 from zabcheck.cli.output import open_empty_folder
@@ -103,7 +104,7 @@ def run(arguments: Sequence[str]) -> int:
     assert stored_trace is not None  # noqa: S101 - `read_result` rejects a file without a trace
     recorded = stored_trace.to_trace()
     parse_watch_expressions(recorded, args.watch)  # reject a mistyped expression before a long search
-    model = load_result_model(args.file, stored.model, args.of)
+    model = load_result_model(args.file, stored.model, args.of, builtin=stored.builtin)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
     for option, is_supported, supported_by in (
@@ -117,7 +118,7 @@ def run(arguments: Sequence[str]) -> int:
                 f"--{option} does not apply to the model '{model.name}'",
                 hint=f"omit --{option}, which is only for {supported_by}",
             )
-    query = prepare_query(model, list_former_values(model.scope) | stored.scope, variant=stored.variants)
+    query = restore_query(model, read_result_query(model, stored))
     require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
         query = prepare_query(model, stored.scope | {"release": args.release})

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.api import run_and_explain
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.simulation import Simulation
-from zabcheck.checker.run import native_available
+from zabcheck.checker.run import drop_search_options, native_available
 from zabcheck.cli.checking.search_runner import show_progress
 from zabcheck.option_parsing import parse_search_options
 
@@ -34,10 +34,10 @@ def run_stored_query(
     query, simulation = replace(query, draws_options=False), _restore_simulation(stored)
 
     def search(options: Options) -> CheckResult:
+        repeated = replace(query, options=options)
+        repeated = drop_search_options(repeated) if simulation else repeated
         with show_progress(query, quiet=args.quiet) as listener:
-            return run_and_explain(
-                replace(query, options=options).with_progress_listener(listener), simulation=simulation
-            )
+            return run_and_explain(repeated.with_progress_listener(listener), simulation=simulation)
 
     if query.model.properties[violated].kind is PropertyKind.GOAL:
         return search(replace(options, witness=violated))
@@ -78,6 +78,6 @@ def _restore_options(model: Model[Any], stored: StoredResult, violated: str, def
         defaults,
         properties=() if checks_all else names,
         liveness=not liveness.isdisjoint(names) or liveness.isdisjoint(skipped),
-        store="exact" if stored.store == "exact" else "fingerprint",
+        store="exact" if stored.store == "exact" and not stored.simulation else "fingerprint",
         symmetry=stored.symmetric_states is not None and native_available(),
     )
