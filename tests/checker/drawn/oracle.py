@@ -6,7 +6,9 @@ from functools import cache, cached_property
 from tests.checker.drawn.plain_dsl import ReadRecorder, load_model
 from tests.checker.drawn.state_graph import StateGraph
 
-SAFETY_KINDS = ("invariant", "step_property", "assertion", "final")
+STATE_KINDS = ("invariant", "final")
+STEP_KINDS = ("step_property", "assertion")
+SAFETY_KINDS = (*STATE_KINDS, *STEP_KINDS)
 LIVENESS_KINDS = ("eventually", "recoverable")
 
 
@@ -98,6 +100,15 @@ class Answer:
     def list_with_verdict(self, *verdicts):
         return [name for name, verdict in self.verdicts.items() if verdict in verdicts]
 
+    def find_violating(self, name):
+        """Return the states that violate an invariant, or the deadlocks."""
+        prop, graph = self._properties[name], self.graph
+        if prop.kind == "final":
+            terminal = {number for number, edges in enumerate(graph.edges) if not edges}
+            return terminal - self._find_satisfying(prop) - self._exempt - graph.bounded - graph.cut
+        satisfying = [graph.find_states(prop.function, each) for each in prop.list_arguments(graph.scope)]
+        return graph.everything - set.intersection(*satisfying)
+
     def is_ever_true(self, name):
         """Return whether a reachable state satisfies a goal, or the goal of a liveness property."""
         prop = self._properties[name]
@@ -152,16 +163,13 @@ class Answer:
         if prop.kind in LIVENESS_KINDS:
             found = {self._decide_liveness(prop, arguments) for arguments in instances}
             return next(verdict for verdict in ("violated", "incomplete", "holds") if verdict in found)
-        if prop.kind == "invariant":
-            is_violated = any(
-                graph.find_states(prop.function, each) != graph.everything for each in instances
-            )
-        elif prop.kind == "final":
-            terminal = {number for number, edges in enumerate(graph.edges) if not edges}
-            is_violated = terminal - self._find_satisfying(prop) - self._exempt - graph.bounded - graph.cut
-        else:
-            is_violated = any(prop.name in edge.failed for edges in graph.edges for edge in edges)
-        return "violated" if is_violated else "holds"
+        if prop.kind in STATE_KINDS:
+            return "violated" if self.find_violating(prop.name) else "holds"
+        return (
+            "violated"
+            if any(prop.name in edge.failed for edges in graph.edges for edge in edges)
+            else "holds"
+        )
 
     def _decide_liveness(self, prop, arguments):
         graph = self.graph

@@ -2,7 +2,7 @@
 
 import sys
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial, partialmethod
 from types import ModuleType, SimpleNamespace
 
@@ -162,6 +162,15 @@ def list_fields(state):
     """Return the values that identify a state, by field. The field ``seen`` is declared as ignored."""
     counters = {("x", node): value for node, value in state.x.items()}
     return counters | {"g": state.g, "owner": state.owner, "net": frozenset(state.net)}
+
+
+def rename_nodes(state, renaming):
+    return replace(
+        state,
+        x={renaming[node]: value for node, value in state.x.items()},
+        owner=renaming.get(state.owner),
+        net=SetOf(replace(message, to=renaming[message.to]) for message in state.net),
+    )
 
 
 class ReadRecorder:

@@ -29,6 +29,11 @@ def compare_searches(trial):
         _compare_search(trial, "symmetric search", model, symmetric, symmetry=True)
     except UsageError as error:
         trial.expect("symmetry is refused only if lopsided", str(error), trial.case.is_lopsided, True)
+    else:
+        subject = trial.format_command("check", symmetric, "--symmetry")
+        trial.expect(
+            "symmetry is accepted only if it holds", subject, trial.answer.graph.has_symmetric_bounds, True
+        )
     if not trial.case.is_lopsided and draws.random() < 0.4:
         _compare_resumed_search(trial, model, symmetric, symmetry=True)
     else:
@@ -86,15 +91,20 @@ def compare_result(trial, kind, subject, result, query, *, stops_early):
         f"{kind}: statuses", subject, {name: result.properties[name].status for name in expected}, expected
     )
     if answer.verdict == "holds":
-        compare_caveats(trial, kind, subject, result)
+        compare_caveats(trial, kind, subject, result, query)
     # The checker counts a state again if the step to it violates an assertion or a step property.
     if {"asserted", "step"}.isdisjoint(answer.list_with_verdict("violated")) and result.is_exhaustive:
         states = result.symmetric_states or result.distinct_states
         trial.expect(f"{kind}: states", subject, states, len(answer.graph.states))
 
 
-def compare_caveats(trial, kind, subject, result):
-    """Require that the caveats of a result without a violation name each property that was unchecked or vacuous."""
+def compare_caveats(trial, kind, subject, result, query):
+    """Require that a result without a violation names each property that was unchecked or vacuous."""
+    vacuous = {name for name, prop in result.properties.items() if prop.status == "vacuous"}
+    exercised = {name for name, prop in result.properties.items() if prop.status == "exercised"}
+    prominent = vacuous if query.properties or exercised <= {"Deadlock", "goal"} else set()
+    # A bound that the query sets can make others prominent too.
+    trial.expect(f"{kind}: vacuous", subject, set(result.vacuous), prominent | vacuous & set(result.vacuous))
     text = " ".join(map(str, result.caveats))
     words = set(text.replace(",", " ").replace(";", " ").split())
     unnamed = [

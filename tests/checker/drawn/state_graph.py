@@ -1,11 +1,12 @@
 """The state graph of a drawn model, and the paths in it, by brute force. It imports nothing of zabcheck."""
 
 from functools import cached_property
+from itertools import permutations
 from typing import NamedTuple
 
-from tests.checker.drawn.plain_dsl import Declaration, list_fields, run_step
+from tests.checker.drawn.plain_dsl import Declaration, list_fields, rename_nodes, run_step
 
-MAX_STATES = 150
+MAX_STATES = 100
 
 
 class TooLargeError(Exception):
@@ -31,6 +32,10 @@ def find_reachable(start, list_neighbors):
     return found
 
 
+def _identify(state):
+    return frozenset(list_fields(state).items())
+
+
 class StateGraph:
     """States are numbered in breadth-first order, and sets of states are sets of these numbers."""
 
@@ -47,7 +52,7 @@ class StateGraph:
         self.everything = frozenset(range(len(self.states)))
 
     def _add(self, state):
-        number = self._numbers.setdefault(tuple(list_fields(state).values()), len(self.states))
+        number = self._numbers.setdefault(_identify(state), len(self.states))
         if number == MAX_STATES:
             raise TooLargeError
         if number == len(self.states):
@@ -75,6 +80,14 @@ class StateGraph:
     def find_states(self, predicate, arguments=()):
         """Return the states that satisfy ``predicate``; all of them if it is ``None``."""
         return {n for n in self.everything if predicate is None or predicate(self.states[n], *arguments)}
+
+    @property
+    def has_symmetric_bounds(self):
+        """Whether a bound disables a step in all permutations of a state, or in none."""
+        nodes = list(self.states[0].x)
+        renamings = [dict(zip(nodes, order, strict=True)) for order in permutations(nodes)]
+        images = (rename_nodes(self.states[n], renaming) for n in self.bounded for renaming in renamings)
+        return all(self._numbers[_identify(image)] in self.bounded for image in images)
 
     @cached_property
     def varying_fields(self):

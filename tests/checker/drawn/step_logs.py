@@ -30,7 +30,7 @@ def compare_step_log(trial):
         variant=trial.case.query.variants,
         logged=() if infers_steps else "all",
     ).verdict
-    if _has_matching_run(trial.oracle, answer, lines, infers_steps=infers_steps):
+    if _has_matching_run(answer, lines, infers_steps=infers_steps):
         expected = "conforms"
     else:  # a matching run may lie beyond a bound
         expected = (
@@ -50,17 +50,11 @@ def _describe_step(graph, edge):
     }
 
 
-def _has_matching_run(oracle, answer, lines, *, infers_steps):
+def _has_matching_run(answer, lines, *, infers_steps):
     """Return whether a run without a violation has these steps, and perhaps others of actions that are not logged."""
     graph, checked = answer.graph, set(answer.list_with_verdict("holds", "violated"))
-    safe = graph.everything.intersection(
-        *(
-            graph.find_states(prop.function, arguments)
-            for prop in oracle.model.select("invariant")
-            if prop.name in checked
-            for arguments in prop.list_arguments(graph.scope)
-        )
-    )
+    invariants = checked.intersection(answer.list_names("invariant"))
+    safe = graph.everything.difference(*map(answer.find_violating, invariants))
     steps = [
         [edge for edge in edges if edge.target in safe and not edge.failed & checked] for edges in graph.edges
     ]

@@ -1,6 +1,8 @@
 """Compares the stepper and the fixture's schedules with the oracle."""
 
-from tests.checker.drawn.oracle import SAFETY_KINDS
+from collections import Counter
+
+from tests.checker.drawn.oracle import SAFETY_KINDS, STATE_KINDS, STEP_KINDS
 from tests.checker.drawn.state_graph import find_reachable
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model_loader import load_model
@@ -11,17 +13,17 @@ MAX_STEPS = 12
 def compare_stepping(trial, tests, traces):
     """``traces`` are the search's counterexamples. The schedules are added to ``tests``."""
     model, answer, query = load_model(trial.file), trial.full_answer, trial.all_properties
+    scope, subject = model.scope(**answer.options), trial.format_command("explore", query)
     safety = answer.list_names(*SAFETY_KINDS)
-    stepper = Stepper(model, model.scope(**answer.options), safety, query.variants)
-    states = find_reachable(
-        stepper.initial, lambda state: (each.state for each in stepper.list_successors(state))
+    # A state remembers a failed step, so only a stepper without properties of steps has the oracle's states.
+    stepper = Stepper(model, scope, answer.list_names(*STATE_KINDS), query.variants)
+    expected = Counter({name: len(answer.find_violating(name)) for name in answer.list_names(*STATE_KINDS)})
+    trial.expect("stepper: violating states", subject, _count_violating_states(stepper), +expected)
+    names = set(answer.list_names(*STEP_KINDS))
+    violated = set(_count_violating_states(Stepper(model, scope, names, query.variants)))
+    trial.expect(
+        "stepper: violated by steps", subject, violated, names & {*answer.list_with_verdict("violated")}
     )
-    violated = {
-        each.prop.name for state in states for each in stepper.evaluate_properties(state) if each.violated
-    }
-    verdicts = {name: "violated" if name in violated else "holds" for name in safety}
-    expected = {name: answer.verdicts[name] for name in safety}
-    trial.expect("stepper", trial.format_command("explore", query), verdicts, expected)
 
     def add_schedule(kind, initial, steps, assertion, *, passes):
         """The query selects nothing, so the assertion must enable a property that is opt-in or has needs."""
@@ -35,7 +37,7 @@ def compare_stepping(trial, tests, traces):
             add_schedule(
                 "along a counterexample: violates", *schedule, f"violates({trace.property!r})", passes=True
             )
-    if holding := [name for name in safety if expected[name] == "holds"]:
+    if holding := [name for name in safety if answer.verdicts[name] == "holds"]:
         name = (
             "Deadlock"
             if "Deadlock" in holding and trial.random.random() < 0.5
@@ -44,6 +46,15 @@ def compare_stepping(trial, tests, traces):
         schedule = _draw_schedule(trial.random, stepper)
         add_schedule("along a random run: keeps", *schedule, f"keeps({name!r})", passes=True)
         add_schedule("along a random run: violates", *schedule, f"violates({name!r})", passes=False)
+
+
+def _count_violating_states(stepper):
+    states = find_reachable(
+        stepper.initial, lambda state: (each.state for each in stepper.list_successors(state))
+    )
+    return Counter(
+        each.prop.name for state in states for each in stepper.evaluate_properties(state) if each.violated
+    )
 
 
 def _draw_schedule(draws, stepper):

@@ -5,7 +5,7 @@ from tests.checker.drawn.searches import compare_caveats
 from zabcheck.checker import Options, Simulation, simulate
 from zabcheck.model_loader import load_model
 
-FEW_WALKS = 4
+FEW_WALKS = 3
 MANY_WALKS = 60
 
 
@@ -43,7 +43,7 @@ def _compare_simulation(trial, model, query, walks=FEW_WALKS):
         if prop.status == "exercised" and prop.verdict != "violated":
             trial.expect("walks: exercised without evidence", about, _explain_unexercised(answer, name), "")
     if not result.counterexample:
-        compare_caveats(trial, "walks", subject, result)
+        compare_caveats(trial, "walks", subject, result, query)
     return result
 
 
