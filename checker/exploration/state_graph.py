@@ -26,16 +26,19 @@ MAX_GRAPH_STATES = 20_000
 MAX_GRAPH_NODES = 2_000
 
 
-def build_state_graph(model: Model[Any], scope: Any, patterns: Sequence[str] = ()) -> StateGraph:
+def build_state_graph(
+    model: Model[Any], scope: Any, patterns: Sequence[str] = (), properties: Sequence[str] = ()
+) -> StateGraph:
     """Return the graph of ``model`` in ``scope``. States that agree in all fields that match ``patterns`` are one node.
 
     Patterns are shell globs over field labels (``servers[*].role``). Without patterns, every state is a node.
+    The nodes list the false ones among ``properties``, or else among the default properties.
 
     Raises:
         UsageError: a pattern matches no field, or the graph exceeds `MAX_GRAPH_STATES` or `MAX_GRAPH_NODES`.
     """
     validate_scope(scope)
-    evaluator = Evaluator(model, scope, build_selection(model, scope))
+    evaluator = Evaluator(model, scope, build_selection(model, scope, properties))
     return _GraphBuilder(evaluator, _select_fields(evaluator, patterns)).build()
 
 

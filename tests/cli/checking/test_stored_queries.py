@@ -62,7 +62,7 @@ WRITERS = {
     "opt-in": ("check votes.py --property unanimous", "--model votes.py", "unanimous"),
     "needs": ("check votes.py --property audited", "--model votes.py", "audited"),
     "built-in": ("check two-phase-commit --variant hasty", "", None),
-    "default walks": (f"simulate {SMALL_BUG} --workers 1", "", "P1s"),
+    "default walks": (f"simulate {SMALL_BUG} --workers 1 --reconfigurations 0", "", "P1s"),
     "composition": (f"check failover --compose {SMALL_BUG} --rounds 1", "", "P1s"),
     "election part": (
         "check failover --compose --variant vote-by-sid --property P2 --rounds 1 --servers 2",
@@ -218,6 +218,12 @@ def test_the_hint_for_a_walk_of_release_0_5_0_names_the_built_in_model(zabcheck)
     edit("walk.jsonl", '"builtin":true', '"builtin":false')
     assert "`--model zookeeper`" in " ".join(zabcheck("validate", "walk.jsonl").err.split())
     assert run("validate walk.jsonl --model zookeeper")[0] == 0
+
+
+@pytest.mark.parametrize(("option", "is_marked"), [("", False), ("--property unanimous", True)])
+def test_a_graph_marks_the_selected_property(option, is_marked):
+    assert run(f"graph votes.py {option} -o graph.json")[0] == 0
+    assert ("unanimous" in Path("graph.json").read_text(encoding="utf-8")) == is_marked
 
 
 def test_walks_warn_of_an_option_without_an_effect():

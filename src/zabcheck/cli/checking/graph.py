@@ -56,7 +56,7 @@ def run(arguments: Sequence[str]) -> int:
     output = check_destination(args.output, "--output")
     from zabcheck.checker.exploration.state_graph import build_state_graph
 
-    graph = build_state_graph(model, query.varied_scope, args.collapse)
+    graph = build_state_graph(model, query.varied_scope, args.collapse, query.options.properties)
     if output is not None:
         write_file(output, _serialize_graph(graph, suffix).encode("utf-8", "replace"))
         if not args.quiet:
