@@ -69,8 +69,10 @@ def build_checklist(result: CheckResult) -> Iterator[ChecklistRow]:
     coverage_goals = {each.coverage_goal.name for each in result.properties.values() if each.coverage_goal}
     unreached = {name for name, each in result.properties.items() if each.verdict == "unreached"}
     is_suite = result.model == SUITE_NAME  # it takes no options, and says what it does not cover
+    unchecked = [name for name in others if name not in holding and not is_suite]
+    names = f" ({format_names(unchecked, result.labels)})" * (len(unchecked) <= MAX_NAMED_IN_HEADLINE)
     omissions = (
-        (0 if is_suite else len(others) - len(holding), "property", "not checked with these options"),
+        (len(unchecked), "property", f"not checked with these options{names}"),
         (len(unreached - coverage_goals), "goal", "not reached"),
     )
     if text := ", ".join(f"{format_count(count, noun)} {fate}" for count, noun, fate in omissions if count):

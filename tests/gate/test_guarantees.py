@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import zipfile
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -12,8 +13,10 @@ import pytest
 from tests.traces.outages import save, serving
 from tests.traces.rules.test_logged_digests import ONE, mismatch
 from zabcheck.cli.main import main
-from zabcheck.gate.expectation import list_unchecked_guarantees, parse_expectation
+from zabcheck.gate.expectation import parse_expectation
 from zabcheck.testing.recording_fixture import RecordingFixture
+from zabcheck.traces.results.outcome import Outcome
+from zabcheck.traces.results.status import Status
 
 ROOT = Path(__file__).parents[2]
 BOTH = "(unchecked: CommittedSurvives, UncommittedDiscarded)"
@@ -51,7 +54,7 @@ def test_logs_alone_are_healthy_with_unchecked_guarantees_and_do_not_hold(capsys
             [],
         )
         assert out.startswith("gate passed: 1 passed (1 with unchecked guarantees)\n")
-        assert out.rstrip().endswith(BOTH + " (cached)" * is_cached)
+        assert f"{BOTH}{' (cached)' * is_cached}\n  Not checked: CommittedSurvives (" in out
         assert [junit.get(count) for count in ("tests", "skipped", "errors")] == ["1", "0", "0"]
         assert BOTH in junit.findtext("testsuite/system-out")
         assert BOTH in Path("a.md").read_text(encoding="utf-8")
@@ -84,10 +87,21 @@ def test_failover_with_logs_and_disks_holds(capsys):
     ],
 )
 def test_only_holds_requires_the_guarantees(status, properties, unchecked, statuses):
-    result = {"status": status, "headline": "", "verdict": "conforms", "reason": "", "properties": properties}
+    outcome = SimpleNamespace(status=Status(status), verdict="conforms", problems=())
+    outcome.safety = Outcome.safety.fget(outcome)
+    outcome.properties = [
+        SimpleNamespace(property=SimpleNamespace(name=n), verdict=v) for n, v in properties.items()
+    ]
+    result = {
+        "status": status,
+        "safety": outcome.safety,
+        "headline": "",
+        "reason": "",
+        "properties": properties,
+    }
     expectations = (parse_expectation("validate", form) for form in ("holds", "healthy", "conforms"))
     assert tuple(each.evaluate(result)[0] for each in expectations) == statuses
-    assert list_unchecked_guarantees(result) == unchecked
+    assert [each.property.name for each in Outcome.open_guarantees.fget(outcome)] == unchecked
 
 
 @pytest.mark.usefixtures("project")

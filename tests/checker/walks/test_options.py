@@ -217,7 +217,7 @@ def test_the_result_does_not_depend_on_the_workers(monkeypatch, fails):
 def test_the_walks_of_a_worker_that_dies_are_taken_again(monkeypatch):
     monkeypatch.setattr("zabcheck.checker.walks.engine.can_fork", lambda: True)
     model, main = make_model(), os.getpid()
-    model.invariant(name="survives")(lambda s: os.getpid() == main or s.written < 9 or os._exit(1))
+    model.invariant(name="survives")(lambda s: s.written < 9 or os.getpid() == main or os._exit(1))
     one, two = (simulate(model, None, Simulation(walks=200), Options(workers=n)) for n in (1, 2))
     assert (facts(one), one.walks.count) == (facts(two), 200)
 

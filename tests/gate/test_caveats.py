@@ -1,0 +1,132 @@
+"""The command line, Python, the gate with its reports, and pytest show the same caveats."""
+
+import json
+import shutil
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import pytest
+
+import zabcheck
+from tests.traces.restart.ensembles import Server, write_ensemble
+from tests.traces.restart.test_search import ALL, SOME
+from zabcheck.cli.main import main
+from zabcheck.testing.recording_fixture import RecordingFixture
+
+DUEL = """\
+from dataclasses import dataclass
+from zabcheck.checker import Model, require_bound
+
+@dataclass(frozen=True)
+class Scope: ...
+
+@dataclass
+class State:
+    ballot: int = 0
+
+model = Model("duel", "A livelock with growing ballots", Scope)
+model.initial(lambda scope: State())
+
+@model.transition()
+def preempt(s):
+    require_bound(s.ballot < 9)
+    s.ballot += 1
+
+model.eventually(name="decides")(lambda s: s.ballot < 0)
+model.goal(name="decision")(lambda s: s.ballot < 0)
+model.invariant(name="positive")(lambda s: s.ballot >= 0)
+model.invariant(name="agreement", exercised_by="decision")(lambda s: s.ballot >= 0)
+"""
+WALKS = '[[simulate]]\nmodel = "duel.py"\nwalks = 5\nproperty = [{}]\n'
+
+
+@pytest.fixture(autouse=True)
+def _directory(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.chdir(tmp_path)
+    Path("duel.py").write_text(DUEL)
+    shutil.copy(Path(__file__).parents[1] / "model/votes.py", ".")
+
+
+def flatten(text):
+    return " ".join(text.replace("\\", "").split())
+
+
+def run_gate(text, capsys):
+    """Return the exit code and the cells, after checking that every report has each caveat."""
+    Path("zabcheck.toml").write_text(text)
+    capsys.readouterr()
+    status = main(
+        ["gate", "--json", "g.json", "--junit", "g.xml", "--markdown", "g.md", "--sarif", "g.sarif"]
+    )
+    cells = json.loads(Path("g.json").read_bytes())["cells"]
+    junit = ET.parse("g.xml").findtext("testsuite/system-out") or ""  # noqa: S314 - written just now
+    for report in (capsys.readouterr().out, junit, Path("g.md").read_text(), Path("g.sarif").read_text()):
+        for caveat in (caveat for cell in cells for caveat in cell["caveats"]):
+            assert flatten(caveat.partition(": ")[2]) in flatten(report)
+    return status, cells
+
+
+def list_sarif_warnings():
+    results = json.loads(Path("g.sarif").read_bytes())["runs"][0]["results"]
+    return [(each["ruleId"], each["message"]["text"]) for each in results if each["level"] == "warning"]
+
+
+@pytest.mark.slow
+def test_fail_on_vacuous_applies_to_walks(capsys):
+    selections = '"positive"', '"decides"', '["positive", "decision"]', '"agreement"'
+    tables = WALKS.format(", ".join(selections))
+    status, cells = run_gate(tables, capsys)
+    assert (status, {cell["status"] for cell in cells}) == (0, {"passed"})
+    status, strict = run_gate(f"fail-on-vacuous = true\n{tables}", capsys)
+    assert [(cell["status"], cell["undecided"], cell["vacuous"]) for cell in strict] == [
+        ("passed", [], []),
+        ("undecided", ["decides"], []),
+        ("undecided", ["decision"], []),
+        ("failed", [], ["agreement"]),
+    ]
+    assert (status, [cell["caveats"] for cell in strict]) == (1, [cell["caveats"] for cell in cells])
+
+
+def test_a_pass_names_an_unchecked_property(capsys, zabcheck, request):
+    status, (cell,) = run_gate('[[check]]\nmodel = "votes.py"\nexpect = "holds"\n', capsys)
+    assert (status, cell["caveats"]) == (0, ["Not checked: audited (needs --audit 1)"])
+    result = zabcheck(Path("votes.py").resolve()).holds()
+    assert (result.not_covered, result.properties["audited"].status) == (
+        ("audited (needs --audit 1)",),
+        "unchecked",
+    )
+    assert ("caveat", cell["caveats"][0]) in request.node.user_properties
+    assert main(["check", "votes.py"]) == 0
+    assert "audited" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+def test_the_warning_that_no_release_has_the_fixes_is_kept_and_cached(capsys):
+    table = '[[check]]\nmodel = "failover"\nelection = "coarse"\nexpect = "holds"\n'
+    expected = list(map(str, zabcheck.check("failover", {"election": "coarse"}).caveats))
+    for _ in range(2):
+        status, (cell,) = run_gate(table, capsys)
+        assert (status, cell["caveats"]) == (0, expected)
+        ((rule, message),) = list_sarif_warnings()
+        assert (rule, "no release has all these fixes" in message) == ("warning", True)
+
+
+@pytest.mark.slow
+def test_the_warning_of_a_harmful_start_is_kept_and_cached(capsys, request):
+    folder = write_ensemble(Path("risky"), [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)])
+    shutil.rmtree(folder / "s2/version-2")
+    (folder / "s2/version-2").mkdir()
+    outcome = RecordingFixture(folder, {"release": "3.9.5"}, item=request.node).healthy()
+    (warning,) = (each.text for each in outcome.caveats if "would lose" in each.text)
+    assert ("caveat", f"Warning: {warning}") in request.node.user_properties
+    assert ("restart_risk", warning) in request.node.user_properties
+    assert main(["validate", "risky", "--release", "3.9.5", "--json", "v.json"]) == 0
+    assert warning in flatten(capsys.readouterr().out)
+    caveats = json.loads(Path("v.json").read_bytes())["caveats"]
+    assert caveats == list(map(str, outcome.caveats))
+    for _ in range(2):
+        table = '[[validate]]\nrecordings = "risky"\nrelease = "3.9.5"\nexpect = "healthy"\n'
+        status, (cell,) = run_gate(table, capsys)
+        assert (status, cell["caveats"], cell["restart_risks"]) == (0, caveats, [warning])
+        assert any(rule == "next start" and warning in message for rule, message in list_sarif_warnings())
