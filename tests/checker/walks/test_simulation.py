@@ -76,7 +76,8 @@ def test_walk_does_not_depend_on_the_number_of_walks() -> None:
 @pytest.mark.parametrize("engine", ENGINES)
 def test_the_engine_has_no_effect(engine: str) -> None:
     chosen = simulate(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 10), engine=engine)
-    assert facts(chosen) == facts(run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 10)))
+    warned = {"remarks": ("--engine has no effect on random walks",)}
+    assert facts(chosen) == facts(run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 10))) | warned
 
 
 def test_a_witness_is_a_run_to_its_goal() -> None:

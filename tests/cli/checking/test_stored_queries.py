@@ -62,7 +62,7 @@ WRITERS = {
     "opt-in": ("check votes.py --property unanimous", "--model votes.py", "unanimous"),
     "needs": ("check votes.py --property audited", "--model votes.py", "audited"),
     "built-in": ("check two-phase-commit --variant hasty", "", None),
-    "default walks": (f"simulate {SMALL_BUG} --workers 1 --reconfigurations 0", "", "P1s"),
+    "default walks": (f"simulate {SMALL_BUG} --workers 1 --reconfigurations 0 --late-acks 0", "", "P1s"),
     "composition": (f"check failover --compose {SMALL_BUG} --rounds 1", "", "P1s"),
     "election part": (
         "check failover --compose --variant vote-by-sid --property P2 --rounds 1 --servers 2",
