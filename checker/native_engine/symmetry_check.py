@@ -4,7 +4,8 @@ A *region* is a set of reads, and stands for all states that agree with them. On
 orbit of the missed instance and its region. For each member of the orbit and each generator of the group, it checks
 that the member's image reads nothing outside the image of the region, and makes the image of the member's writes. If
 not, it adds the offending reads to the region and starts again. Projections and effects are checked likewise, for the
-orbit of each argument.
+orbit of each argument. If the search decides deadlocks or liveness, a bound must also map to a bound, and not to a
+guard.
 
 Two generators per set of ids suffice because the orbit is closed: any permutation is a product of generators, and
 each step of that product leads from a checked member to a checked member. Testing the generators only in the missed
@@ -23,9 +24,10 @@ from __future__ import annotations
 import sys
 from functools import reduce
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from zabcheck.checker import _core
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.values import is_same_value, permute
 from zabcheck.checker.errors import CheckerError, ContractError, UsageError
 from zabcheck.checker.evaluation.conjunct_images import NoImageError
@@ -60,6 +62,7 @@ class _Evaluation(NamedTuple):
     order: ReadOrder
     reads: Region
     effects: Effects
+    is_at_bound: bool
     conjunct: LabeledConjunct | None
 
 
@@ -157,6 +160,8 @@ class SymmetryChecker:
         # By tree and conjunct: the evaluations for the current miss.
         self._evaluations: dict[tuple[int, LabeledConjunct | None], list[_Evaluation]] = {}
         self._effects = LazyMap(self._collect_effects)
+        kinds = {prop.kind for prop in builder.selection.checked}
+        self._compares_bounds = not kinds.isdisjoint((PropertyKind.FINAL, *LIVENESS_KINDS))
 
     def add_outcomes(
         self,
@@ -193,6 +198,13 @@ class SymmetryChecker:
         whole = self._make_member(tree, ids, self._builder.evaluate(tree, ids))
         checked = self._find_subregion(self._close_orbit(whole), whole)
         self._add_member(self._make_member(tree, ids, outcomes).refine(checked.order))
+
+    def are_images_at_bound(self, tree: int, ids: StateIds) -> bool:
+        """Return whether a bound that disables an instance in a state also disables its images, where that matters."""
+        return not self._compares_bounds or all(
+            self._builder.has_bound(self._builder.evaluate(each.instance_map[tree], each.permute_state(ids)))
+            for each in self._generators
+        )
 
     def _make_member(
         self,
@@ -243,6 +255,8 @@ class SymmetryChecker:
                     if not image.evaluation.reads <= image.region:
                         return image.refine(image.evaluation.order)
                     orbit.append(image)
+                if member.evaluation.is_at_bound != image.evaluation.is_at_bound:
+                    self._reject(image, "a permutation changes whether require_bound disables it")
                 expected = generator.effects[member.evaluation.effects]
                 if expected != image.evaluation.effects:
                     image = image._replace(ids=generator.permute_state(member.ids))
@@ -278,7 +292,8 @@ class SymmetryChecker:
     def _summarize(self, outcomes: list[tuple[Path, int]], conjunct: LabeledConjunct | None) -> _Evaluation:
         order = tuple(chain.from_iterable([_list_reads(path) for path, _ in outcomes]))
         effects = self._effects[tuple([outcome for _, outcome in outcomes])]
-        return _Evaluation(outcomes, order, frozenset(order), effects, conjunct)
+        is_at_bound = self._compares_bounds and self._builder.has_bound(outcomes)
+        return _Evaluation(outcomes, order, frozenset(order), effects, is_at_bound, conjunct)
 
     def _collect_effects(self, outcomes: tuple[int, ...]) -> Effects:
         return frozenset(map(frozenset, self._builder.list_writes(outcomes)))
@@ -296,9 +311,13 @@ class SymmetryChecker:
                 return reads
             if self._resolve_writes(expected, member) == self._resolve_writes(actual, member):
                 return frozenset()
+        return self._reject(member)
+
+    def _reject(self, member: _Member, detail: str = "") -> NoReturn:
+        """Raise for a member that differs from its preimage. A conjunct or a run may differ if the whole does not."""
         if member.evaluation.conjunct is not None:
             raise NoImageError
-        raise make_asymmetry_error(self._builder.get_declaration(member.tree).label)
+        raise make_asymmetry_error(self._builder.get_declaration(member.tree).label, detail)
 
     def _resolve_writes(self, effects: Effects, member: _Member) -> Effects:
         """Replace each write to a field that the region fixes by its result, or omit it if nothing changes."""

@@ -67,6 +67,8 @@ Write = tuple[int, int, int]
 
 # The outcomes of a path that are not leaves. For a transition, FALSE means disabled.
 FALSE, TRUE = -1, -2
+# The outcome of a transition that `require_bound` disables. Trees and journals hold FALSE, and the path as a bound.
+BOUND = -3
 
 # The states that the core explores in the time that Python needs for one new value of a set.
 STATES_PER_VALUE = 1000
@@ -297,6 +299,7 @@ class TableBuilder(ValueInterner):
 
     def _add_outcome(self, tree: int, path: Path, outcome: int) -> None:
         """Add a path to a decision tree; raise `ContractError` if it contradicts an earlier path."""
+        outcome = FALSE if outcome == BOUND else outcome
         if not self.core.add_path(tree, path, outcome):
             raise self._make_nondeterminism_error(tree)
         self.journal.append(("outcome", tree, path, outcome))
@@ -307,7 +310,7 @@ class TableBuilder(ValueInterner):
 
     def _add_inherited(self, tree: int, path: Path, outcome: int) -> None:
         """Record an outcome on which a resumed search rests. It stays out of the tree until its images are checked."""
-        self.journal.append(("inherited", tree, path, outcome))
+        self.journal.append(("inherited", tree, path, FALSE if outcome == BOUND else outcome))
 
     def _add_dependencies(self, tree: int, fields: frozenset[int]) -> None:
         """Make the core evaluate a predicate after any change to ``fields``, even if its tree does not read them."""
@@ -382,14 +385,14 @@ class TableBuilder(ValueInterner):
         return outcomes
 
     def _run_step(self, tree: int, ids: StateIds) -> int:
-        """Run a transition with the current choices, and return its leaf or `FALSE`."""
+        """Run a transition with the current choices, and return its leaf, `FALSE` or `BOUND`."""
         instance, tracker = self.selection.transitions[tree], self._tracker
         declared = self.evaluator.model.transitions[instance.name]
         tracker.begin(ids)
         if self.selection.clears_failed_assertions:
             tracker.write(self.schema.failed_index, frozenset())
         checked_assertions.clear()
-        is_enabled = False
+        is_enabled, if_disabled = False, FALSE
         self.whole_set_reads.running = (
             declared.name if declared.name in self.layout.splittable_steps else None
         )
@@ -412,11 +415,12 @@ class TableBuilder(ValueInterner):
             is_enabled = False
         elif reached_bound and declared.name not in self.selection.unreliable:
             self._add_bound(tuple(tracker.path))
+            if_disabled = BOUND
         if not is_enabled:
             for index in (*tracker.assigned, *tracker.applied):
                 if index in self.partitions.slots:
                     self._add_discarded(tree, index)
-            return FALSE
+            return if_disabled
         if not checked_assertions <= self.checked_assertions:
             self._add_checked(checked_assertions - self.checked_assertions)
         with attribute_errors_to(declared):
@@ -682,10 +686,13 @@ class TableBuilder(ValueInterner):
         return path, outcome
 
     def list_writes(self, outcomes: tuple[int, ...]) -> list[tuple[Write, ...]]:
-        """Return the writes of each outcome other than `FALSE`."""
-        return [
-            () if outcome == TRUE else self.leaf_writes[outcome] for outcome in outcomes if outcome != FALSE
-        ]
+        """Return the writes of each outcome other than `FALSE` and `BOUND`."""
+        return [self.leaf_writes.get(outcome, ()) for outcome in outcomes if outcome not in (FALSE, BOUND)]
+
+    @staticmethod
+    def has_bound(outcomes: list[tuple[Path, int]]) -> bool:
+        """Return whether `require_bound` disabled a branch of an evaluation."""
+        return any(outcome == BOUND for _, outcome in outcomes)
 
     def apply_write(self, write: Write, value_id: int) -> int:
         """Return the id of a field's value after a write that this builder has evaluated."""

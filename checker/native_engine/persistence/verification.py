@@ -19,6 +19,7 @@ from zabcheck.checker import _core
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMismatchError
+from zabcheck.checker.native_engine.table_builder import BOUND, FALSE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -43,6 +44,7 @@ class StoredTables:
         self.entries: list[tuple[int, Path, int]] = []
         self.effects: dict[int, dict[int, int]] = defaultdict(dict)
         self.dependencies: dict[int, set[int]] = defaultdict(set)
+        self.bounds: set[Path] = set()
         self._viewed_fields: list[int] = []
         preimages: dict[int, dict[Exact, set[int]]] = defaultdict(lambda: defaultdict(set))
         for record in journal:
@@ -61,6 +63,8 @@ class StoredTables:
                     self.entries.append((tree, path, outcome))
                 case ("dependencies", tree, fields):
                     self.dependencies[tree] |= fields
+                case ("bound", path):
+                    self.bounds.add(path)
         self._preimages = {slot: list(map(frozenset, sets.values())) for slot, sets in preimages.items()}
         self._domains = {table: frozenset(effect) for table, effect in self.effects.items()}
         self._intersect = cache(frozenset.intersection)
@@ -111,6 +115,8 @@ class TableVerifier:
         self._stored = StoredTables(journal)
         self._all_values = {field: frozenset(values) for field, values in self._stored.values.items()}
         self._budget = EVALUATIONS_PER_ENTRY * len(self._stored.entries) + EXTRA_EVALUATIONS
+        # By stored bound: the instances with a disabled entry on its path, and whether a bound still disables them.
+        self._is_still_bound: dict[Path, dict[int, bool]] = defaultdict(dict)
         self._partition_once = cache(self._partition)
         self._compare_writes_once = cache(self._compare_writes)
 
@@ -147,6 +153,9 @@ class TableVerifier:
                 raise StaleCheckpointError(f"the stored results of {name} cannot be verified") from error
             if not agrees:
                 raise TableMismatchError(f"{name} behaves differently")
+        # A stored bound does not name its instance, and another one may have a guard on the same path.
+        if not all(any(by_tree.values()) for by_tree in self._is_still_bound.values()):
+            raise TableMismatchError("a bound has become a guard")
         # With symmetry the trees are still empty, so they do not show which changes affect a stored state's predicates.
         for tree, fields in stored.dependencies.items():
             if builder.symmetry and tree >= len(selection.transitions):
@@ -166,11 +175,23 @@ class TableVerifier:
             path, outcome = self._builder.memoize_branch(
                 tree, tuple(state), [option for _, option in choices]
             )
+            if stored_outcome == FALSE and not self._verify_bound(tree, stored_path, tuple(state), outcome):
+                return False
+            outcome = FALSE if outcome == BOUND else outcome
             regions += self._narrow(region, path)
             self._stored.dependencies[tree].update(region)
             if _list_choices(path) != choices or not self._compare_outcomes(region, stored_outcome, outcome):
                 return False
         return True
+
+    def _verify_bound(self, tree: int, stored_path: Path, ids: tuple[int, ...], outcome: int) -> bool:
+        """Record whether a bound disables a stored entry in a state; return false if that is not symmetric."""
+        for length in range(0, len(stored_path) + 1, 2):  # with symmetry, an entry has further reads
+            if (prefix := stored_path[:length]) in self._stored.bounds:
+                by_tree = self._is_still_bound[prefix]
+                by_tree[tree] = by_tree.get(tree, True) and outcome == BOUND
+        symmetry = self._builder.symmetry
+        return outcome != BOUND or not symmetry or symmetry.are_images_at_bound(tree, ids)
 
     def _narrow(self, region: Region, path: Path) -> Iterator[Region]:
         """Restrict ``region`` to the states that take ``path``, and yield the parts that were removed."""
