@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from zabcheck.implementation.wire import notifications
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -74,10 +73,7 @@ class ElectionDriver:
             return
         if self._channel.has_delivered:
             election.resend_vote(me, self._out)
-            self._tracer.emit(
-                trace_events.VoteTimeout, milliseconds=int(self._timeouts.notification_interval * 1000)
-            )
-            self._tracer.trace_own_vote(me)
+            self._tracer.on_vote_resent(me, self._timeouts.notification_interval)
         else:
             self._channel.connect_all()
         self._timeouts.back_off(now)

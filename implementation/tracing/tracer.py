@@ -127,6 +127,11 @@ class Tracer:
             self.emit(trace_events.ElectionRestarted)
             self._last_state = self._last_state._replace(proposal=None)
 
+    def on_vote_resent(self, me: Server, waited_seconds: float) -> None:
+        """Trace the timeout after which a server has resent its vote, and the copy that it receives itself."""
+        self.emit(trace_events.VoteTimeout, milliseconds=int(waited_seconds * 1000))
+        self.trace_own_vote(me)
+
     def trace_own_vote(self, me: Server) -> None:
         """Trace a voter's own vote as a received notification, since ZooKeeper also sends each vote to itself."""
         if me.sid in me.voters:

@@ -69,6 +69,7 @@ def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
         pytest.param("no history", 6, id="an empty server crashes during SNAP"),
         pytest.param("timeouts", 900036, id="a DIFF is logged before currentEpoch"),
         pytest.param("no history", 11011355, id="an initial history ends at the start of an epoch"),
+        pytest.param("vote by vote", 73001007, id="a server receives its own resent vote"),
     ],
 )
 def test_an_unusual_correct_run_has_no_finding(scope, seed, tmp_path):

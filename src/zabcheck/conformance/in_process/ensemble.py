@@ -19,12 +19,14 @@ from zabcheck.formats.wire.election_messages import ElectionDecoder
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder, append_signature
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.peer_configuration import PeerConfiguration
+from zabcheck.implementation.quorum.timeouts import MIN_NOTIFICATION_INTERVAL
 from zabcheck.implementation.wire import notifications, quorum_messages
 from zabcheck.implementation.wire.quorum_messages import LearnerInfo
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.ensemble import EnsembleOutbox, State, boot, make_cold_disks
 from zabcheck.model.zookeeper.protocol import learner, threads
+from zabcheck.model.zookeeper.protocol.election import resend_vote
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.events import Event, TxnProposed
 from zabcheck.model.zookeeper.state.log import make_log
@@ -119,6 +121,8 @@ class InProcessEnsemble(State):
         action(me, SerializingOutbox(self, me.sid))
         if was_down and me.role is not Role.DOWN:
             process.on_started()
+        if action is resend_vote:
+            process.tracer.on_vote_resent(me, MIN_NOTIFICATION_INTERVAL)
         if action is learner.continue_sync and step == (Sync.ACK_NEWLEADER,):
             process.tracer.emit(events.NewleaderAcked, epoch=events.Hex(me.accepted_epoch))
         if action is threads.apply_next and next_to_apply:
