@@ -6,6 +6,7 @@ Only built-in modules are imported before `KeyboardInterrupt` is handled, so tha
 from __future__ import annotations
 
 import gc
+import os
 import sys
 
 TYPE_CHECKING = False
@@ -43,11 +44,33 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if arguments is None:
             _exit_immediately(ExitStatus.UNDECIDED)
         return ExitStatus.UNDECIDED
+    except Exception as error:  # noqa: BLE001 - Python would exit with 1, which means "violated"
+        return _report_unhandled(error, owns_process=arguments is None)
     finally:
         if arguments is not None:
             from zabcheck.cli.exit_status import cancel_forced_exit
 
             cancel_forced_exit()
+
+
+def _report_unhandled(error: Exception, *, owns_process: bool) -> int:
+    """Print one line on an error in loading a command or in reporting its error, even if no memory is left."""
+    status, line = 3, b"zabcheck: error: out of memory\n"
+    try:
+        from zabcheck.cli.exit_status import ExitStatus, describe_lack_of_memory
+
+        if not describe_lack_of_memory(error):
+            status, line = ExitStatus.BAD_INPUT, f"zabcheck: error: internal error: {error!a}\n".encode()
+    except (MemoryError, ImportError, SystemError, OSError):
+        pass
+    if status != 3 and os.environ.get("ZABCHECK_DEBUG"):
+        raise error
+    try:
+        os.write(2, line)
+    finally:
+        if owns_process:
+            os._exit(status)  # shutdown would print further errors
+    return status
 
 
 def _reexec_with_fixed_hash_seed() -> None:
@@ -56,8 +79,6 @@ def _reexec_with_fixed_hash_seed() -> None:
     The iteration order of a set of strings depends on the seed. It can determine the order in which a model reads
     state fields, and then the transition tables cached by one run would not match the next run.
     """
-    import os
-
     if sys.flags.hash_randomization and os.environ.get("PYTHONHASHSEED", "random") == "random":
         os.environ["PYTHONHASHSEED"] = "0"
         os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606 - same program, no shell
@@ -69,7 +90,6 @@ def _exit_immediately(status: int) -> None:
     If a `KeyboardInterrupt` passed through code that an import generated and executed, CPython treats it as unhandled
     even after it was caught, and kills itself with SIGINT at shutdown.
     """
-    import os
     from contextlib import suppress
 
     for stream in (sys.stdout, sys.stderr):
