@@ -17,6 +17,7 @@ which is how unit tests step through the protocol. Models do no I/O and keep no 
 `transaction`, `quorums`, `configuration`   shared value types
 `properties`                                catalog of property names and descriptions
 `broadcast_properties`                      atomic broadcast properties on sequences
+`delivery_goals`                            the coverage goals of those properties
 `formatting`                                server names and zxids in messages
 ==========================================  ===============================================
 

@@ -26,6 +26,15 @@ class Scope:
         "0 disables history variables and the properties that need them, including both guarantees",
         maximum=1,
     )
+    # Revision 2 adds the coverage goals of the invariants on delivery.
+    revision: int = option(
+        2,
+        "revision of the model; checkpoints, results and traces keep the one that wrote them",
+        minimum=1,
+        maximum=2,
+        minor=True,
+        formerly=1,
+    )
     rules: Rules = field(default=PUBLISHED_RULES, kw_only=True)
 
 

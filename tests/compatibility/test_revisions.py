@@ -75,3 +75,35 @@ def test_a_result_without_a_revision_replays_without_the_remedy():
     status, replayed = run_json("replay old.json")
     assert (status, replayed["verdict"], replayed["search"]) == (1, "violated", None)
     assert run_json("replay old.json --release fixed")[1]["verdict"] == "holds"
+
+
+@pytest.mark.parametrize(
+    ("name", "query", "revision", "states"),
+    [
+        ("61f551c8-zab-order", "zab --servers 2 --property TotalOrder", 1, 677),
+        (
+            "61f551c8-failover-agreement",
+            "failover --servers 2 --election coarse --property Agreement",
+            4,
+            264,
+        ),
+    ],
+)
+def test_a_checkpoint_from_before_the_delivery_goals_resumes_without_them(
+    tmp_path, name, query, revision, states
+):
+    unpack(name, tmp_path)
+    status, result = run_json(f"check {query} --property P1s --resume search")
+    assert (status, result["scope"]["revision"], result["distinct_states"]) == (0, revision, states)
+    assert result["notes"][0].startswith("resumed")
+    assert not any(details["vacuous"] for details in result["property_details"].values())
+
+
+@pytest.mark.parametrize("revision", range(1, 5))
+def test_a_result_from_before_the_delivery_goals_replays_in_its_revision(revision):
+    query = "failover --servers 2 --election coarse --variant value-mangled --property Integrity"
+    run(f"check {query} --revision {revision} --json old.json")
+    status, replayed = run_json("replay old.json")
+    assert (status, replayed["property"], replayed["taken"]) == (1, "Integrity", replayed["steps"])
+    _, fixed = run_json("replay old.json --release fixed")
+    assert fixed["search"]["scope"]["revision"] == revision

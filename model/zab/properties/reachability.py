@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.model.delivery_goals import add_delivery_goals
 from zabcheck.model.zab.messages import Propose
 from zabcheck.model.zab.properties.durability import NEEDS_GHOSTS
 from zabcheck.model.zab.properties.ordering import get_delivered
@@ -30,6 +31,9 @@ def leader_in_broadcast(state: State, leader: Id) -> bool:
         return False
     followers = [me for me in state.servers.values() if me.leader == leader and me.phase is Phase.BROADCAST]
     return state.has_quorum(1 + len(followers))
+
+
+add_delivery_goals(model, server, lambda me: me.last_committed.index, {"revision": 2}, {"transactions": 2})
 
 
 @model.goal(name="CommittedEverywhere")

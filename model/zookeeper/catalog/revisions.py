@@ -34,6 +34,8 @@ class Features:
     refuses_demoted_followers: bool = False
     # AckDurability also applies to an observer that is being promoted.
     checks_promoted_observers: bool = False
+    # The invariants on delivery have coverage goals.
+    has_delivery_goals: bool = False
 
 
 @dataclass(frozen=True)
@@ -72,6 +74,7 @@ REVISIONS = {
             "exempts_joiner_ahead": False,
         },
     ),
+    5: Revision(features=("has_delivery_goals",)),
 }
 LATEST_REVISION = max(REVISIONS)
 FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.model.delivery_goals import add_delivery_goals
+from zabcheck.model.zookeeper.catalog.revisions import FIRST_REVISION_BY_FEATURE
 from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, ordered_voters, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
@@ -44,6 +46,20 @@ def leader_elected(state: State, leader: int) -> bool:
 def leader_in_broadcast(state: State, leader: int) -> bool:
     """Return whether ``leader`` is serving with a quorum."""
     return state.serves(leader)
+
+
+def _locate_last_write(server: Server) -> int:
+    txns = get_delivered(server).txns
+    return len(txns) if txns and _is_proposed_in_run(txns[-1]) else 0
+
+
+add_delivery_goals(
+    model,
+    server,
+    _locate_last_write,
+    NEEDS_ALL_PHASES | {"revision": FIRST_REVISION_BY_FEATURE["has_delivery_goals"]},
+    {"history": 1, "transactions": 1},
+)
 
 
 @model.goal(name="CommittedEverywhere", needs=NEEDS_ALL_PHASES)

@@ -105,6 +105,8 @@ class Goal:
 
 GOALS = [
     Goal("LeaderInBroadcast", (2, 0, 1, 1, 0), 10, ("commitld-forgotten", "promise-unrecorded")),
+    Goal("WriteDelivered", (2, 0, 1, 1, 0), 15, ()),
+    Goal("SequenceDelivered", (2, 0, 2, 1, 0), 20, ()),
     Goal("CommittedEverywhere", (2, 0, 1, 1, 0), 15, ("never-committed",)),
     Goal("CommitSeenByLeaderOnly", (2, 0, 1, 1, 0), 14, ("never-committed",)),
     Goal("LaterEpochDelivers", (2, 1, 1, 2, 0), 19, ("promise-unrecorded",)),
