@@ -33,9 +33,10 @@ class PropertyLabels(dict[str, str]):
         return name
 
 
-def format_names(names: Iterable[str], labels: PropertyLabels) -> str:
+def format_names(names: Iterable[str], labels: PropertyLabels, *, is_complete: bool = False) -> str:
     """List the labels of some properties. The main properties come first, because a long list is shortened."""
-    return abbreviate_names([labels[name] for name in sorted(names, key=lambda name: name not in labels)])
+    ordered = [labels[name] for name in sorted(names, key=lambda name: name not in labels)]
+    return ", ".join(ordered) if is_complete else abbreviate_names(ordered)
 
 
 @dataclass(frozen=True)

@@ -10,8 +10,9 @@ from zabcheck.checker.counterexample.replay import build_violation_context
 from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
-from zabcheck.checker.dsl.scope import list_main_bounds, list_options
+from zabcheck.checker.dsl.scope import list_main_bounds
 from zabcheck.checker.exploration.problem import UNDECIDED_UNDER_SYMMETRY, read_peak_memory
+from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.exploration.vacuity import describe_coverage, find_vacuous, group_by_reason
 from zabcheck.checker.result import (
     CheckResult,
@@ -116,7 +117,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     )
     result = CheckResult(
         model=problem.model.name,
-        scope={f.name: getattr(problem.scope, f.name) for f in list_options(type(problem.scope))},
+        scope=read_options(problem.scope),
         variants=problem.variants,
         engine=stats.engine,
         workers=stats.workers,

@@ -140,8 +140,8 @@ class RandomSimulation:
         if reason.cause is not StopCause.WALKS_FINISHED:
             return reason
         if all(prop.kind is PropertyKind.GOAL for prop in checked):
-            return StopReason(StopCause.OTHER, detail="the walks checked no safety or liveness property")
-        return reason if tally.steps else StopReason(StopCause.OTHER, detail="the walks took no step")
+            return StopReason(StopCause.WALKS_IDLE, detail="the walks checked no safety or liveness property")
+        return reason if tally.steps else StopReason(StopCause.WALKS_IDLE, detail="the walks took no step")
 
     def _take_walks(self) -> None:
         first, tally, count = self.simulation.first, self._tally, self.problem.options.workers

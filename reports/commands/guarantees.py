@@ -74,19 +74,22 @@ def describe_vacuous(names: Sequence[str], labels: PropertyLabels) -> str:
 
 
 def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> Iterator[Field]:
-    """Yield a labelled line for each remark, except those on known bugs, on the bounds, or of an ``omitted`` kind."""
+    """Yield a labelled line for each remark, except those on known bugs, on the bounds, or of an ``omitted`` kind.
+
+    A summary, which omits some kinds, also shortens long lists of properties.
+    """
     bug_remarks = set(map(str, result.known_bugs))
     typed = {remark.text: remark for remark in result.typed_remarks}
     for text in result.remarks:
         if remark := typed.get(text):
             if remark.kind in _REMARK_LABELS and remark.kind not in omitted:
-                yield label_remark(remark, result.labels)
+                yield label_remark(remark, result.labels, is_complete=not omitted)
         elif text not in bug_remarks:
             yield Field("Note", text)
 
 
-def label_remark(remark: Remark, labels: PropertyLabels) -> Field:
-    return Field(_REMARK_LABELS[remark.kind], remark.format_brief(labels))
+def label_remark(remark: Remark, labels: PropertyLabels, *, is_complete: bool = False) -> Field:
+    return Field(_REMARK_LABELS[remark.kind], remark.format_brief(labels, is_complete=is_complete))
 
 
 def list_context(result: CheckResult) -> tuple[str, ...]:

@@ -43,7 +43,7 @@ def _describe_risk(server: str, recovery: Recovery) -> str:
 def list_restart_risks(outcome: Outcome) -> list[str]:
     """Return the warning for each serving server whose next start would go wrong, and that on a harmful order."""
     at_risk = (each for each in outcome.recoveries if each.is_only_at_risk)
-    harm = outcome.restart and describe_restart_harm(outcome.restart)
+    harm = describe_restart_harm(outcome.restart) if outcome.restart else None
     return [*(_describe_risk(_name_server(outcome, each), each) for each in at_risk), *filter(None, [harm])]
 
 

@@ -170,7 +170,9 @@ def test_pytest_shows_the_warning_although_warnings_are_errors():
     assert "1 failed, 2 passed" in out
     assert "after step 2, " in out
     assert count_warnings(out.partition("zabcheck warnings")[2]) == 1
-    assert count_warnings(Path("junit.xml").read_text()) == 2
+    junit = Path("junit.xml").read_text()
+    assert count_warnings(junit) == 4
+    assert junit.count('name="copy_warning"') == junit.count('name="caveat" value="Warning: ') == 2
 
 
 def test_api_returns_the_warning_as_data():

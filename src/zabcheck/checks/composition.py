@@ -16,9 +16,10 @@ from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.dsl.model import has_user_code
 from zabcheck.checker.dsl.property_catalog import AliasedDict
-from zabcheck.checker.dsl.scope import format_flags, list_main_bounds, list_options
+from zabcheck.checker.dsl.scope import format_flags, list_main_bounds
 from zabcheck.checker.errors import CheckpointError, ContractError, UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped, make_unsaved_note, prepend_notes
+from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.native_engine.persistence.destination import read_stored_query
 from zabcheck.checker.result import NoteKind, PartResult, PropertyResult, Remark, RemarkKind, append_remarks
@@ -227,8 +228,14 @@ def _report_election(zab_query: Query, election: CheckResult) -> CheckResult:
     if election.verdict == "violated":
         return result
     scope = zab_query.varied_scope
-    values = {f.name: getattr(scope, f.name) for f in list_options(type(scope))} | dict(zab_query.files)
-    return replace(result, model=zab_query.model.name, scope=values, bounds=list_main_bounds(scope))
+    values, original = (read_options(each) | dict(zab_query.files) for each in (scope, zab_query.scope))
+    return replace(
+        result,
+        model=zab_query.model.name,
+        scope=values,
+        original_scope=original,
+        bounds=list_main_bounds(scope),
+    )
 
 
 def _describe_undecided(
