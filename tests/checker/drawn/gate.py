@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 import sys
+from concurrent.futures import Executor, Future
 from contextlib import contextmanager
 from pathlib import Path
 from unittest import mock
@@ -20,6 +21,15 @@ MARKS = {"✓": "passed", "✗": "failed", "?": "undecided", "–": "skipped"}
 STATUS_BY_JUNIT_TAG = {"failure": "failed", "error": "undecided", "skipped": "skipped"}
 
 
+class _MainThreadExecutor(Executor):
+    """A check enforces its limits with signals, as in a process of its own, only if it runs in the main thread."""
+
+    def submit(self, function, *arguments):
+        future = Future()
+        future.set_result(function(*arguments))
+        return future
+
+
 @contextmanager
 def run_checks_in_process():
     """Let the gate run its checks in this process, because starting Python costs many times more than a check."""
@@ -31,7 +41,10 @@ def run_checks_in_process():
             sys.dont_write_bytecode = writes_no_bytecode
         return mock.Mock(returncode=exit_code, communicate=lambda: ("", ""))
 
-    with mock.patch("zabcheck.gate.runner.subprocess", mock.Mock(subprocess, Popen=start)):
+    with (
+        mock.patch("zabcheck.gate.runner.subprocess", mock.Mock(subprocess, Popen=start)),
+        mock.patch("zabcheck.gate.runner.ThreadPoolExecutor", return_value=_MainThreadExecutor()),
+    ):
         yield
 
 

@@ -70,19 +70,22 @@ NODE_CONDITIONS = (
     "s.net.view(count, i) == 0",
     "not s.net.of(Msg, to=i, v=1)",
 )
+# These effects cannot be repeated forever.
+PROGRESS_EFFECTS = ("require(s.g < s.scope.limit); s.g += 1",)
+NODE_PROGRESS_EFFECTS = (
+    "require(s.x[i] < s.scope.quorum); s.x[i] += 1",
+    "require(s.x[i] == 0); s.x[i] = 1; s.net.add(Msg(i, s.g % 2))",
+    "require(s.owner is None); s.owner = i",
+)
 EFFECTS = (
-    "require(s.g < s.scope.limit); s.g += 1",
-    "require(s.g < s.scope.limit); s.g += 1",
     "require(s.g != {k}); s.g = {k}",
     "s.g = choose((0, 1))",
     "require(s.owner is not None); s.owner = None",
 )
 NODE_EFFECTS = (
-    "require(s.x[i] < s.scope.quorum); s.x[i] += 1",
     "s.x[i] = (s.x[i] + 1) % 3; s.seen += 1",
     "require(s.x[i] > 0); s.x[i] = 0",
     "s.owner = i",
-    "require(s.x[i] == 0); s.x[i] = 1; s.net.add(Msg(i, s.g % 2))",
     "s.net.update(Msg(j, 0) for j in IDS if j != i)",
 )
 NODE_CHOICES = (
@@ -135,7 +138,8 @@ class _Generator:
     def __init__(self, draws):
         self._random = draws
         self._has_bounds = self._chance(0.6)
-        self._is_lopsided = self._has_bounds and self._chance(0.3)
+        self._is_lopsided = self._has_bounds and self._chance(0.35)
+        self._terminates = self._chance(0.35)  # other models have few states without a successor
 
     def draw_case(self):
         names, initial_states = self._random.choice(("ab", "ab", "abc")), self._random.choice((1, 1, 2))
@@ -148,7 +152,7 @@ class _Generator:
         oracle = Oracle(source := "\n".join(parts))
         query = self._draw_query(oracle)
         # Nearly every model violates some property, but the front ends differ most on a pass.
-        if self._chance(0.7):
+        if self._chance(0.6):
             source, query = self._make_pass(source, oracle, query)
         oracle = Oracle(source)
         if len(oracle.answer(query).graph.states) < MIN_STATES:
@@ -177,11 +181,11 @@ class _Generator:
             for _ in range(self._random.choice((0, 1, 1, 1, 2)))
         ]
         if self._is_lopsided and has_node and self._chance(0.6):
-            bound = self._draw_condition(has_node=has_node)
+            bound = self._fill(NODE_CONDITIONS)
             body += [f"require_bound({bound} or i != IDS[0])", f"require({bound})"]
         elif self._has_bounds and self._chance(0.4):
             body += [f"require_bound({self._draw_condition(has_node=has_node)})"]
-        body += [self._fill(EFFECTS + NODE_EFFECTS * has_node) for _ in range(self._random.choice((1, 1, 2)))]
+        body += [self._draw_effect(has_node=has_node) for _ in range(self._random.choice((1, 1, 2)))]
         if self._chance(0.15):
             condition = (
                 f"{self._draw_condition(has_node=has_node)} or {self._draw_condition(has_node=has_node)}"
@@ -193,6 +197,13 @@ class _Generator:
         decorator = f"@model.transition({'over=ids, ' * has_parameter}{kind})"
         return _format_function(decorator, f"t{number}(s{', i' * has_parameter})", "\n".join(body))
 
+    def _draw_effect(self, *, has_node):
+        templates = PROGRESS_EFFECTS + NODE_PROGRESS_EFFECTS * has_node
+        effect = self._fill(templates if self._terminates else templates + EFFECTS + NODE_EFFECTS * has_node)
+        return (
+            effect.replace("require(", "require_bound(") if self._has_bounds and self._chance(0.3) else effect
+        )
+
     def _draw_properties(self):
         yield self._draw_property("invariant", "inv", terms=2)
         yield self._draw_property("invariant", "inv2", terms=4)
@@ -203,8 +214,9 @@ class _Generator:
             yield self._draw_property("recoverable", f"rec{number}")
         if self._chance(0.25):
             yield self._draw_property("goal", "stall", "exempts='a stall'", terms=2)
-        if self._chance(0.8):
-            yield _format_function("@model.final", "final(s)", f"return {self._draw_condition()}")
+        if self._terminates or self._chance(0.7):
+            body = f"return {self._draw_condition()} and {self._draw_condition()}"
+            yield _format_function("@model.final", "final(s)", body)
         if self._chance(0.25):
             body = f"return {self._draw_condition()} or {self._draw_condition()}"
             yield _format_function("@model.constraint", "small(s)", body)
