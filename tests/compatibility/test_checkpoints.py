@@ -17,6 +17,7 @@ import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from tests.compatibility.command_surface import run_json
 from zabcheck.checker import CheckpointError, Limits, Options, check
+from zabcheck.checker.dsl.scope import list_former_values
 from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.model_loader import load_model
@@ -107,7 +108,10 @@ def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, op
     path, model = unpack(name, tmp_path), load_model(model)
     migrated = native(model, scope, resume=path, checkpoint=path, limits=Limits(depth=1), **options)
     assert (migrated.symmetric_states or migrated.distinct_states) > 100
-    assert facts(native(model, scope, resume=path, **options)) == facts(native(model, scope, **options))
+    former = list_former_values(model.scope)
+    resumed, fresh = native(model, scope, resume=path, **options), native(model, scope | former, **options)
+    remarks = tuple(remark for remark in resumed.remarks if "in its original model" not in remark)
+    assert facts(resumed) | {"remarks": remarks} == facts(fresh)
 
 
 def test_choices_that_50ce8322_stored_select_the_same_members():
@@ -124,7 +128,7 @@ def test_choices_that_50ce8322_stored_select_the_same_members():
 def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_path, name, variant):
     path, limits = unpack(name, tmp_path), Limits(depth=12)
     resumed = native(load_model("zab"), {}, resume=path, properties=("P2",), variant=variant, limits=limits)
-    original_bounds = {"timeouts": 1, "transactions": 1, "epochs": 2, "restarts": 0}
+    original_bounds = {"timeouts": 1, "transactions": 1, "epochs": 2, "restarts": 0, "revision": 1}
     fresh = native(load_model("zab"), original_bounds, properties=("P2",), variant=variant, limits=limits)
     assert resumed.notes[0].startswith("resumed")
     assert (resumed.scope, resumed.states_by_depth) == (fresh.scope, fresh.states_by_depth)

@@ -18,11 +18,10 @@ from tests.checker.agreement import fired, native, needs_core, verdicts
 from zabcheck.checker import Limits, Options
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.model import MODEL_NAMES, RECIPES, shipped
-from zabcheck.model.zookeeper.catalog.revisions import LATEST_REVISION, REVISIONS
+from zabcheck.model import MODEL_NAMES, PRESETS, RECIPES, shipped
+from zabcheck.model.zookeeper.catalog.revisions import REVISIONS
 
 RECORD = Path(__file__).with_name("model_versions.json")
-FIRST_SEARCHED_REVISION = 2  # revision 1 has only records of walks
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
 LATER_TRANSITIONS = (  # than the first records
     "break_with_late_acks",
@@ -89,13 +88,19 @@ def test_random_walks_match_the_recorded_version(rewrite, case):
         compare_with_record(rewrite, model, f"{case}: walks{suffix}", hash_random_walks(model, bounds))
 
 
+def list_searched_revisions(name):
+    """Revision 1 of `zookeeper` and its presets has only records of walks."""
+    first = 2 if name in ("zookeeper", *PRESETS) else 1
+    return range(first, getattr(shipped(name).scope(), "revision", 1) + 1)
+
+
 def compare_search_with_record(rewrite, name, revision):
     model = shipped(name)
     bounds = {"revision": revision} if hasattr(model.scope, "revision") else None
     result = native(model, bounds, liveness=False, limits=Limits(depth=40))
     decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
     counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
-    suffix = f", revision {revision}" if revision > FIRST_SEARCHED_REVISION else ""
+    suffix = f", revision {revision}" if revision > list_searched_revisions(name)[0] else ""
     digest = hash_text((result.states_by_depth, counts, decided))
     compare_with_record(rewrite, model, f"{name}: search{suffix}", digest)
 
@@ -105,14 +110,15 @@ def compare_search_with_record(rewrite, name, revision):
     "name", [*MODEL_NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in MODEL_NAMES[2:])]
 )
 def test_the_default_search_matches_the_recorded_version(rewrite, name):
-    revision = getattr(shipped(name).scope(), "revision", FIRST_SEARCHED_REVISION)
-    compare_search_with_record(rewrite, name, revision)
+    compare_search_with_record(rewrite, name, list_searched_revisions(name)[-1])
 
 
 @needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize("revision", range(FIRST_SEARCHED_REVISION, LATEST_REVISION))
-@pytest.mark.parametrize("name", [name for name in MODEL_NAMES if hasattr(shipped(name).scope, "revision")])
+@pytest.mark.parametrize(
+    ("name", "revision"),
+    [(name, each) for name in MODEL_NAMES for each in list_searched_revisions(name)[:-1]],
+)
 def test_the_search_of_an_earlier_revision_matches_its_record(name, revision):
     compare_search_with_record(False, name, revision)
 
