@@ -107,6 +107,10 @@ _DOUBTS = {
             "`zabcheck check restart` with --restore N=DIR for {servers}; to give them up, leave the copy out"
         ),
     ),
+    DoubtKind.LATER_LOG: (
+        "a server's log shows that {detail} was written, but no disk has it",
+        "check for a restored backup or another volume, and supply the latest data directories",
+    ),
     DoubtKind.LATER_PROBE: (
         "a probe shows the commit {detail}, which no disk has",
         (

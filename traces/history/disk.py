@@ -81,6 +81,13 @@ class DiskState(Struct, frozen=True):
     replacements: tuple[Replacement, ...] = ()
     error: Warned | None = None  # a full or unwritable disk, with no later write, start or role
 
+    @property
+    def durable_zxid(self) -> int:
+        """The last zxid that some disk must have had. A new log file follows one that has the preceding zxid."""
+        return max(
+            self.synced_zxid, int(self.opened.zxid) - (not self.outlived_opening) if self.opened else 0
+        )
+
 
 def update_disk(disk: DiskState, event: Base) -> DiskState:
     """Return the state of the disk after the log's next event."""

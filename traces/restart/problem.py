@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.gaps import mark_gap, mark_gaps
@@ -286,6 +286,17 @@ class StoppedEnsemble:
         )
         return (conflict,) if conflict else ()
 
+    def _list_later_logs(self) -> Iterator[Doubt]:
+        """Yield a doubt if the servers' text logs show more than any disk has, as after a restore of all disks."""
+        if (probes := self.recording.files.probes) and probes.writers:  # the logs may have been copied later
+            return
+        disks, histories = [*self.supplied, *self.copies.folders], self.reader.histories
+        logged = (histories[disk.server].disk.durable_zxid for disk in disks if disk.server in histories)
+        zxid = max(filter(get_counter, logged), default=0)
+        is_later = all(disk.last_zxid < zxid for disk in disks)
+        if zxid and is_later and get_epoch(zxid) >= self.epochs.find_last_joined(disks):
+            yield Doubt(DoubtKind.LATER_LOG, detail=f"{zxid:#x}")
+
     def _list_later_files(self, readable: Sequence[Disk]) -> Iterator[Doubt]:
         """Yield a doubt for each disk or copy that shows a later transaction than these, but cannot load it whole."""
         for disk in (*self.supplied, *self.copies.folders):
@@ -342,6 +353,8 @@ class StoppedEnsemble:
             yield Doubt(DoubtKind.UNLINKED_LOGS, skipping)
         if (probed := max(self.epochs.probed_commits, default=0)) > self.last_zxid:
             yield Doubt(DoubtKind.LATER_PROBE, detail=f"{probed:#x}")
+        else:
+            yield from self._list_later_logs()
         yield from list_unread_data(self.recording)
         yield from check_addresses(self.recording)
         found = self.found | dict(self._list_filled()) | copies.completed if has_copies else self.found

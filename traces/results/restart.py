@@ -134,6 +134,7 @@ class DoubtKind(StrEnum):
     LATER_COPY = "later copy"
     LATER_PROBE = "later probe"
     LATER_FILE = "later file"
+    LATER_LOG = "later log"
     UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
     # These only withhold a plan.
@@ -143,7 +144,12 @@ class DoubtKind(StrEnum):
 
 
 # With these, a plan is only a fallback, because files with later commits may exist.
-MISSING_DATA_DOUBTS = (DoubtKind.UNSEEN_COMMITS, DoubtKind.LATER_PROBE, DoubtKind.LATER_FILE)
+MISSING_DATA_DOUBTS = (
+    DoubtKind.UNSEEN_COMMITS,
+    DoubtKind.LATER_PROBE,
+    DoubtKind.LATER_FILE,
+    DoubtKind.LATER_LOG,
+)
 
 
 @dataclass(frozen=True)

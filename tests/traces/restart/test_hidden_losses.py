@@ -7,6 +7,7 @@ import pytest
 
 from tests.compatibility.plan_client import change_files
 from tests.traces.disks.test_only_copies import without
+from tests.traces.outages import serving
 from tests.traces.replica_files import Leader
 from tests.traces.restart.drawn.loader import Image
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
@@ -382,3 +383,21 @@ def test_the_choice_of_a_second_history_keeps_the_copy_that_continues_it(tmp_pat
     shutil.copytree(tmp_path / "other/s3/version-2", folder / "s3/version-2", dirs_exist_ok=True)
     plan = check(folder).plan
     assert {each.loss.paths for each in plan.choices} == {("/x", "/y", "/z"), ("/a", "/b")}
+
+
+@pytest.mark.parametrize(
+    ("opened", "mode", "doubts"),
+    [(ALL[-1], None, ["later log"]), (SOME[-1] + 1, None, []), (ALL[-1], "leader", [])],
+    ids=["all restored", "crash before the first sync", "copied while serving"],
+)
+def test_disks_that_are_all_older_than_the_logs_show_do_not_pass(opened, mode, doubts, tmp_path):
+    write_ensemble(tmp_path, [Server(SOME, 1)] * 3)
+    for sid, log in serving(SOME[0]).items():
+        log.say("FileTxnLog", f"Creating new log file: log.{opened:x}")
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    probe(tmp_path, SOME[-1], s3=mode)
+    result = check(tmp_path)
+    assert [doubt.kind for doubt in result.plan.doubts] == doubts
+    assert (result.verdict, bool(result.plan.choices)) == (
+        ("incomplete", True) if doubts else ("holds", False)
+    )
