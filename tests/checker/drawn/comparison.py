@@ -18,6 +18,9 @@ from tests.checker.drawn.stepping import compare_stepping
 from tests.checker.drawn.trial import Disagreement, Trial
 from tests.checker.drawn.walks import FEW_WALKS, compare_walks, format_walk_flags
 
+CROSS_CHECK_INTERVAL = 10
+"""Only one seed in so many has the checker's own cross-check, which is slow and repeats much of the oracle's work."""
+
 
 def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
     """Return the finished `Trial` of ``seed``, whose files are in the empty ``folder``."""
@@ -25,8 +28,8 @@ def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
     with ExitStack() as stack:
         stack.enter_context(chdir(folder))
         stack.enter_context(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(Path.cwd() / "cache")))
-        # The cross-check would double the time, and the oracle also runs the model on plain objects.
-        stack.enter_context(mock.patch("zabcheck.checker.run.has_user_code", return_value=False))
+        is_cross_checked = seed % CROSS_CHECK_INTERVAL == 0
+        stack.enter_context(mock.patch("zabcheck.checker.run.has_user_code", return_value=is_cross_checked))
         if warms_caches:
             stack.enter_context(_cache_drawn_models())
         if not starts_processes:

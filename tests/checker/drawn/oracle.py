@@ -81,8 +81,18 @@ class Answer:
     @cached_property
     def verdicts(self):
         """The verdict of each property that a result lists."""
-        by_default = [name for name, prop in self._properties.items() if not (prop.opt_in or prop.exempts)]
-        return {name: self._decide(self._properties[name]) for name in self._selected or by_default}
+        by_default = [name for name, prop in self._properties.items() if not prop.opt_in]
+        verdicts = {name: self._decide(self._properties[name]) for name in self._selected or by_default}
+        checked = {
+            self._properties[name].kind for name, verdict in verdicts.items() if verdict != "not checked"
+        }
+        # A stall is listed as an ordinary goal only if there is no property from which it exempts.
+        has_exemptions = not checked.isdisjoint(("final", *LIVENESS_KINDS))
+        return {
+            name: each
+            for name, each in verdicts.items()
+            if not (has_exemptions and self._properties[name].exempts)
+        }
 
     @property
     def verdict(self):

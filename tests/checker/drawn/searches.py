@@ -102,7 +102,7 @@ def compare_caveats(trial, kind, subject, result, query):
     """Require that a result without a violation names each property that was unchecked or vacuous."""
     vacuous = {name for name, prop in result.properties.items() if prop.status == "vacuous"}
     exercised = {name for name, prop in result.properties.items() if prop.status == "exercised"}
-    prominent = vacuous if query.properties or exercised <= {"Deadlock", "goal"} else set()
+    prominent = vacuous if query.properties or exercised <= {"Deadlock", "goal", "stall"} else set()
     # A bound that the query sets can make others prominent too.
     trial.expect(f"{kind}: vacuous", subject, set(result.vacuous), prominent | vacuous & set(result.vacuous))
     text = " ".join(map(str, result.caveats))
