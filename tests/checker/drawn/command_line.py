@@ -5,6 +5,7 @@ import json
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
 from typing import NamedTuple
+from unittest import mock
 
 from zabcheck.cli.main import main
 
@@ -24,6 +25,11 @@ def run_command(command, json_file="result.json"):
     return Run(exit_code, screen.getvalue(), json.loads(Path(json_file).read_bytes()))
 
 
+def set_cross_check(*, is_on):
+    """The checker's own cross-check is slow, and repeats much of the oracle's work, so most runs omit it."""
+    return mock.patch("zabcheck.checker.run.has_user_code", return_value=is_on)
+
+
 def list_missing(texts, output):
     """Return the texts that ``output`` lacks, however it wraps and aligns them."""
     compact = "".join(output.split())
@@ -31,7 +37,8 @@ def list_missing(texts, output):
 
 
 def compare_command(trial, command, result):
-    run, kind = run_command(f"{command} --workers=1 --verbose"), command.split()[1]
+    with set_cross_check(is_on=trial.seed % 4 == 0):
+        run, kind = run_command(f"{command} --workers=1 --verbose"), command.split()[1]
     expected = {
         "verdict": result.verdict,
         "scope": result.scope,

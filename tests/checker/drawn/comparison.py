@@ -8,7 +8,7 @@ from contextlib import ExitStack, chdir, contextmanager
 from pathlib import Path
 from unittest import mock
 
-from tests.checker.drawn.command_line import compare_command
+from tests.checker.drawn.command_line import compare_command, set_cross_check
 from tests.checker.drawn.gate import compare_gate, run_checks_in_process
 from tests.checker.drawn.pytest_run import PytestRun
 from tests.checker.drawn.replays import compare_replayed_traces, compare_stored_violation
@@ -18,9 +18,6 @@ from tests.checker.drawn.stepping import compare_stepping
 from tests.checker.drawn.trial import Disagreement, Trial
 from tests.checker.drawn.walks import FEW_WALKS, compare_walks, format_walk_flags
 
-CROSS_CHECK_INTERVAL = 10
-"""Only one seed in so many has the checker's own cross-check, which is slow and repeats much of the oracle's work."""
-
 
 def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
     """Return the finished `Trial` of ``seed``, whose files are in the empty ``folder``."""
@@ -28,8 +25,7 @@ def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
     with ExitStack() as stack:
         stack.enter_context(chdir(folder))
         stack.enter_context(mock.patch.dict(os.environ, XDG_CACHE_HOME=str(Path.cwd() / "cache")))
-        is_cross_checked = seed % CROSS_CHECK_INTERVAL == 0
-        stack.enter_context(mock.patch("zabcheck.checker.run.has_user_code", return_value=is_cross_checked))
+        stack.enter_context(set_cross_check(is_on=False))
         if warms_caches:
             stack.enter_context(_cache_drawn_models())
         if not starts_processes:

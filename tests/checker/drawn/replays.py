@@ -3,7 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
-from tests.checker.drawn.command_line import EXIT_CODES, run_command
+from tests.checker.drawn.command_line import EXIT_CODES, list_missing, run_command
 from tests.checker.drawn.walks import FEW_WALKS, format_walk_flags
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_trace
 from zabcheck.model_loader import load_model
@@ -43,6 +43,9 @@ def compare_stored_violation(trial, tests):
     trace, test = stored.document["counterexample"], Path("written.py").read_text()
     name = trace["property"] if trace else "goal"
     pinned = replace(query, options=trial.oracle.answer(query).options)
+    trial.expect("stored options", command, stored.document["original_scope"], pinned.options)
+    missing = list_missing([f"{option}={value}," for option, value in pinned.options.items()], test)
+    trial.expect("options missing in the written test", command, missing, [])
     for suffix, file, oracle in (
         ("", trial.file, trial.oracle),
         (" after a repair", trial.repaired_file, trial.repaired_oracle),
@@ -54,12 +57,17 @@ def compare_stored_violation(trial, tests):
         tests.add_file(f"written test{suffix}", test.replace(trial.file, file), passes=passes)
         if trace:
             replay = f"zabcheck replay stored.json --model={file}"
-            allowed = _list_replay_exit_codes(
-                oracle.answer(pinned), has_walks=has_walks, is_repaired=bool(suffix)
-            )
-            exit_code = run_command(replay).exit_code
-            expected = exit_code if exit_code in allowed else allowed[0]
-            trial.expect(f"replay{suffix}", f"{command} --json=stored.json; {replay}", exit_code, expected)
+            run, answer = run_command(replay), oracle.answer(pinned)
+            subject = f"{command} --json=stored.json; {replay}"
+            allowed = _list_replay_exit_codes(answer, has_walks=has_walks, is_repaired=bool(suffix))
+            expected = run.exit_code if run.exit_code in allowed else allowed[0]
+            trial.expect(f"replay{suffix}", subject, run.exit_code, expected)
+            if not suffix:
+                trial.expect("replay: difference", subject, run.document["parted"] or "", "")
+            if search := run.document["search"]:
+                trial.expect(
+                    "replay: scope of the search", subject, search["scope"], vars(answer.graph.scope)
+                )
 
 
 def _list_replay_exit_codes(answer, *, has_walks, is_repaired):
