@@ -213,6 +213,8 @@ class _ClientRun(StateHashable):
                 for message in answer.value if isinstance(answer.value, tuple) else (answer,):
                     self._deliver(message)
             self._run_sole_thread()
+        if isinstance(self._scheduler.user_error, MemoryError):  # no failure of the client
+            raise self._scheduler.user_error
         if self._scheduler.user_error:
             return _make_failed_task(self._scheduler.user_error)
         self._answers += (FIRST_OPTION,) * len(self._scheduler.assumed_choices)
