@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, DeleteTxn, decode_txn
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.replay_plan import list_confirmed_ends
 from zabcheck.traces.disks.wrong_replicas import has_reached, has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.disks.replay_plan import Link
+    from zabcheck.traces.readers.disks.log_index import LogSegment
 
 
 def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -> Disk | None:
@@ -71,6 +73,24 @@ def _has_applied(
     return has_reached(tree, (zxid for zxid in zxids if not is_on_majority(zxid)), ends)
 
 
+def _list_undone_creates(
+    tree: Mapping[str, bytes], ends: Collection[int], segments: Iterable[LogSegment]
+) -> set[int]:
+    """Return the creates that a tree must have applied, because it has applied a delete of their znodes."""
+    created, undone = dict[str, int](), list[tuple[int, int]]()
+    for zxid, payload in read_segments(segments):
+        for part in decode_txn(payload, "a transaction").effective_operations:
+            if isinstance(part, CreateTxn):
+                created[part.path] = zxid
+            elif isinstance(part, DeleteTxn) and part.path in created:
+                undone.append((zxid, created.pop(part.path)))
+    reached = {get_epoch(zxid): zxid for zxid in sorted({*ends, *list_written_zxids(tree)})}
+    for delete, create in reversed(undone):
+        if delete <= reached.get(get_epoch(delete), 0):
+            reached[get_epoch(create)] = max(create, reached.get(get_epoch(create), 0))
+    return {*reached.values()}
+
+
 def list_lacking(disk: Disk, other: Disk) -> list[str]:
     """Return the znodes of the other that a disk lacks, although they were created by its last zxid."""
     own, last = disk.build_tree(), disk.covered_or_logged_zxid
@@ -105,8 +125,10 @@ def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
         for each in supplied
         if each.covered_zxid >= max(creates) and count_kept(each) == len(lost)
     }
-    if len(holders) < 2 and not _has_applied(disk.build_tree(), creates, ends, supplied):
-        return False
+    if len(holders) < 2 and not _has_applied(tree := disk.build_tree(), creates, ends, supplied):
+        ends |= _list_undone_creates(tree, ends, clip_runs(other.runs, min(creates), last))
+        if not _has_applied(tree, creates, ends, supplied):
+            return False
     segments = (part for each in supplied for part in clip_runs(each.runs, min(creates), last))
     return not any(
         isinstance(part, DeleteTxn) and part.path in lost and zxid > lost[part.path].czxid
