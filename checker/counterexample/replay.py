@@ -231,9 +231,11 @@ def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathSte
 def _has_effect(evaluator: Evaluator, before: State, after: State, step: Step) -> bool:
     """Return whether a stored step has these changes. Older files have ``repr`` for values that look the same."""
     changes = diff_states(evaluator, before, after)
-    return len(changes) == len(step.changes) and all(
+    # A trace also shows the ignored fields, which states lack.
+    compared = [change for change in step.changes if change.field not in evaluator.schema.ignored.values()]
+    return len(changes) == len(compared) and all(
         change == stored or (change.field == stored.field and change.before == change.after)
-        for change, stored in zip(changes, step.changes, strict=True)
+        for change, stored in zip(changes, compared, strict=True)
     )
 
 
