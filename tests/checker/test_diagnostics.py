@@ -21,6 +21,7 @@ STOP_REASONS = [
     StopReason(StopCause.OTHER, detail="a caller's own reason"),
     StopReason(StopCause.IGNORED_FIELD, properties=("Done",), detail="error"),
     StopReason(StopCause.PREMISE, detail="vote reads Server.round, which a reduction has erased"),
+    StopReason(StopCause.WALKS_IDLE, detail="the walks took no step", walks=5),
     StopReason(StopCause.BOUND, properties=("Done",)),
     StopReason(StopCause.BOUND, properties=("Done",), detail="the bound --rounds disables retry(1)"),
 ]

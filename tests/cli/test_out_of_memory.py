@@ -34,6 +34,11 @@ def grow(s):
 STEPS = {"large values": "s.text += s.text", "a leak": "while True: kept.append(bytes(5000))"}
 
 
+@pytest.fixture(autouse=True)
+def _directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
 def run_in(mebibytes, *arguments):
     """Run a command in that much address space."""
     return subprocess.run(
@@ -82,6 +87,11 @@ def test_an_oversized_gate_file_gets_the_message_of_its_limit():
         file.truncate(3 << 30)
     process = run_in(700, "gate", "big.toml")
     assert (process.returncode, "limit on gate file size" in process.stderr) == (2, True)
+
+
+def test_a_lack_of_memory_in_kazoo_code_is_no_failure_of_the_client():
+    Path("client.py").write_text("def work(client, me):\n    client.exists('/')\n    raise MemoryError\n")
+    assert main(["check", "client.py"]) == 3
 
 
 @pytest.mark.parametrize(

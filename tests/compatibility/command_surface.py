@@ -24,6 +24,7 @@ RUNS = {
     "check suite": "check --max-depth 1 --engine interpreted",
     "check composed": "check failover --compose --servers 2 --max-states 1 --engine interpreted",
     "check suggests": "check failover --servers 1 --transactions 0 --crashes 0 --engine interpreted",
+    "check own": "check two_phase_commit.py --variant hasty --engine interpreted",
     "check error": "check no-such-model",
     "check restart": "check restart --from lost-volume",
     "check restart choice": "check restart --from lost-volume --wipe 3",
@@ -90,7 +91,7 @@ MAPS = {
     "tracks",
 }
 MAPS |= {"coverage", "properties", "property_details", "scope", "transitions"}
-MAPS |= {"after", "before", "individuals", "inferred_steps", "options", "size", "state"}
+MAPS |= {"after", "before", "individuals", "inferred_steps", "options", "original_scope", "size", "state"}
 """Objects whose keys depend on the input."""
 NESTED = {"result", "recordings", "events", "shown"}
 """Whole results and events, which are pinned on their own."""
@@ -137,6 +138,9 @@ def collect_flags():
 def collect_results():
     write_ensemble(Path("contested"), [Server(zxids(1, 1), 2), Server(), Server(zxids(1, 2), 1)])
     shutil.unpack_archive(Path(__file__).parents[1] / "data/recordings/leader-changes.tar.xz")
+    shutil.copy(
+        Path(__file__).parents[1] / "model/two_phase_commit.py", "."
+    )  # has the name of a built-in model
     for label, command in RUNS.items():
         path = Path(f"{label.replace(' ', '-')}.json")
         status, _ = run(f"{command.replace('PORT', str(free_ports(3)[0]))} --json {path}")

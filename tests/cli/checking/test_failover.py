@@ -182,8 +182,9 @@ def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     assert [(result["ruleId"], result["level"]) for result in read_json("r.sarif")["runs"][0]["results"]] == [
         ("P1s", "warning"),
         ("P2", "warning"),
+        ("warning", "warning"),  # no release has the fixes
     ]
-    assert outcome.err.count("::warning ") == 2
+    assert outcome.err.count("::warning ") == 3
 
 
 def test_only_a_write_exercises_committed_eventually(zabcheck):
