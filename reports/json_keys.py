@@ -115,6 +115,7 @@ CHECK_RESULT: Keys = (
         "not_covered",
         JsonKey("walks", WALK_SAMPLE),
         "original_scope",
+        "selected",
         "caveats",
         "undecided",
         "has_finished_walks",

@@ -9,7 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import has_user_code
-from zabcheck.checker.dsl.primitives import NotEnabled, checked_assertions, reached_bound, set_step_context
+from zabcheck.checker.dsl.primitives import (
+    NotEnabled,
+    checked_assertions,
+    ignored_writes,
+    reached_bound,
+    set_step_context,
+)
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
@@ -21,6 +27,7 @@ from zabcheck.checker.evaluation.evaluator import (
     find_false_constraint,
     run_transition,
 )
+from zabcheck.checker.evaluation.ignored_fields import affects_fairness
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -101,6 +108,7 @@ class IncrementalEvaluator:
             property is true, and any other predicate has its last result.
         changed: the previous values of the fields that the latest step changed.
         failed: the assertions and step properties that failed in the latest step.
+        checked_assertions: those that an enabled transition has evaluated, even one that changes nothing.
     """
 
     def __init__(self, evaluator: Evaluator) -> None:
@@ -129,6 +137,7 @@ class IncrementalEvaluator:
         self.stale = set(range(self._constraints + 1))
         self.changed: dict[int, Any] = {}
         self.failed: list[str] = []
+        self.checked_assertions: set[str] = set()
         # The transition instances that liveness may use.
         self.reliable = frozenset(
             number
@@ -253,7 +262,8 @@ class IncrementalEvaluator:
             else:
                 values, overwritten = accessor.values, accessor.overwritten
                 self.changed = {i: old for i, old in overwritten.items() if not is_same_value(old, values[i])}
-                if self.changed or self.failed:
+                self.checked_assertions |= checked_assertions
+                if self.changed or self.failed or self._is_self_loop(transition):
                     return True
                 accessor.reads.update(overwritten)  # the same writes have an effect once these fields change
             finally:
@@ -263,6 +273,14 @@ class IncrementalEvaluator:
                 self._undo()
             if not (self._taken and self._choices.advance()):
                 return False
+
+    def _is_self_loop(self, transition: Transition) -> bool:
+        """Return whether the latest run changed an ignored field in a way that liveness must see."""
+        return (
+            self._checks_rules
+            and any(ignored_writes.values())
+            and affects_fairness(transition, tuple(self._taken))
+        )
 
     def _undo(self) -> None:
         accessor = self._accessor

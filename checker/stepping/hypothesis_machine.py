@@ -53,13 +53,18 @@ def state_machine(
         raise UsageError("state_machine() needs Hypothesis", hint="run `pip install hypothesis`") from error
     query = build_query(model, scope, Options(properties=tuple(properties)), variant)
     stepper = Stepper(model, query.varied_scope, query.options.properties)
-    for name in query.options.properties:
-        if model.properties[name].kind not in SAFETY_KINDS:
-            text = (
-                f"selecting {query.labels[name]} has no effect, because one run cannot decide it; use check()"
-            )
-            warnings.warn(text, stacklevel=2)
-    instances = stepper.evaluator.selection.transitions
+    selection = stepper.evaluator.selection
+    checked = {prop.name for prop in selection.checked if prop.kind in SAFETY_KINDS}
+    for name in (name for name in query.options.properties if name not in checked):
+        reason = (
+            f"it {why}" if (why := selection.unchecked.get(name)) else "one run cannot decide it; use check()"
+        )
+        warnings.warn(f"selecting {query.labels[name]} has no effect, because {reason}", stacklevel=2)
+    if not (checked or query.options.properties):
+        warnings.warn(
+            "the machine checks no property, because none is about safety in this scope", stacklevel=2
+        )
+    instances = selection.transitions
 
     @lru_cache(_STATE_CACHE_SIZE)
     def group_successors(state: State) -> dict[Instance, dict[str, State]]:

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 # The walks that a worker takes between two messages.
 BATCH_SIZE = 2 * WALKS_PER_SCOPE
 IN_NO_WALK = "no walk drew the options that it needs"
+OUTSIDE_COVERAGE = "no walk that checked it reached its coverage goal"
 UNCONFIRMED = StopReason(StopCause.OTHER, detail="confirmed by no walk")
 UNREACHED = StopReason(StopCause.OTHER, detail="reached by no walk")
 
@@ -56,7 +57,7 @@ class Tally:
         default_factory=dict
     )  # by property that some walk did not exercise: the reason
     exercised: set[str] = field(default_factory=set)
-    triggered: set[str] = field(default_factory=set)
+    pending: set[str] = field(default_factory=set)
     confirmed: set[str] = field(default_factory=set)
     exemptions: dict[str, str] = field(default_factory=dict)
     drawn: dict[str, set[Any]] = field(default_factory=dict)  # by option: its values
@@ -75,7 +76,7 @@ class Tally:
         self.checked |= later.checked
         self.idle = later.idle | self.idle
         self.exercised |= later.exercised
-        self.triggered |= later.triggered
+        self.pending |= later.pending
         self.confirmed |= later.confirmed
         self.exemptions |= later.exemptions
         for name, values in later.drawn.items():
@@ -93,7 +94,10 @@ class RandomSimulation:
         self.problem, self.simulation = problem, simulation
         self._scopes = ScopeSource(problem, query, simulation.seed)
         self._tally = Tally()
-        self._known: set[str] = set()  # the goals and liveness properties that need no further evidence
+        self._seen = (
+            Tally()
+        )  # the walks of this process, which spare later ones the search for the same evidence
+        self._known: set[str] = set()
         self._walker: Walker | None = None
         self._phase = ""
 
@@ -131,7 +135,7 @@ class RandomSimulation:
         tally, options = self._tally, self.problem.options
         checked = (stats.problem or self.problem).selection.checked
         for prop in checked:
-            if prop.name in tally.triggered - tally.confirmed:
+            if prop.name in tally.pending - tally.confirmed:
                 stats.undecided_reasons[prop.name] = UNCONFIRMED
             elif prop.kind is PropertyKind.GOAL and prop.name in {*options.properties, options.witness} - {
                 *tally.reached
@@ -169,16 +173,20 @@ class RandomSimulation:
     def _take_batch(self, start: int, tally: Tally) -> None:
         end = min(start + BATCH_SIZE, self.simulation.first + self.simulation.walks)
         for number in range(start, end):
-            options, walker, walk = self.take_walk(number)
-            tally.add(_count_walk(number, options, walker.problem, walk, tally.exercised))
-            self._known |= tally.confirmed & tally.exercised
-            if walk.violated:
+            tally.add(self._take_and_count(number)[1])
+            if tally.failed is not None:
                 return
             self.problem.poll()
 
     def take_walk(self, number: int) -> ScopedWalk:
         """Take one walk. It does not report what earlier calls have reached or confirmed."""
-        scope = self._scopes.get(number)
+        return self._take_and_count(number)[0]
+
+    def _take_and_count(self, number: int) -> tuple[ScopedWalk, Tally]:
+        scope, seen = self._scopes.get(number), self._seen
+        needed = {p.exercised_by for p in scope.problem.selection.checked if p.name not in seen.exercised}
+        self._known.clear()
+        self._known |= (seen.reached.keys() - needed) | (seen.confirmed & seen.exercised)
         if self._walker is None or self._walker.problem is not scope.problem:
             self._walker = Walker(scope.problem, self._known)
         try:
@@ -192,12 +200,12 @@ class RandomSimulation:
                     f"in walk {number}, with {format_flags(scope.options)}",
                 )
             raise
-        self._known.update(walk.reached)
-        return ScopedWalk(scope.options, self._walker, walk)
+        seen.add(tally := _count_walk(number, scope.options, scope.problem, walk, seen.exercised))
+        return ScopedWalk(scope.options, self._walker, walk), tally
 
     def _repeat(self, number: int) -> ScopedWalk:
         """Take a walk again, because a worker sends only its counts."""
-        self._known.clear()
+        self._seen = Tally()
         return self.take_walk(number)
 
     def _record_traces(
@@ -252,7 +260,10 @@ def _count_walk(number: int, options: Any, problem: Problem, walk: Walk, exercis
     """Return the tally of one walk, without deciding again whether the properties in ``exercised`` are."""
     selection = problem.selection
     others = [prop for prop in selection.checked if prop.name not in exercised]
-    idle = find_idle(problem, walk, others)
+    missed = {prop.name for prop in selection.checked} - walk.reached.keys()
+    idle = {p.name: OUTSIDE_COVERAGE for p in others if p.exercised_by in missed} | find_idle(
+        problem, walk, others
+    )
     fired = Counter(selection.transitions[instance].name for instance, _ in walk.steps)
     fired.update(filter(None, [walk.false_constraint]))  # see `Model.constraint`
     return Tally(
@@ -267,7 +278,7 @@ def _count_walk(number: int, options: Any, problem: Problem, walk: Walk, exercis
         checked={prop.name for prop in selection.checked},
         idle=idle,
         exercised={prop.name for prop in others} - idle.keys(),
-        triggered=walk.triggered,
+        pending=walk.pending,
         confirmed=walk.confirmed,
         exemptions=dict(selection.exemptions),
         drawn={name: {value} for name, value in options.items()},

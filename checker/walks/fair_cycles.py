@@ -37,9 +37,8 @@ class FairCycleSearch(ExplicitGraph):
                 for (number, choices), after in current.list_successors(current.reliable):
                     if (target := numbers.setdefault(after, len(numbers))) == len(self._states):
                         self._states.append(after)
-                    if target != source:  # otherwise only an assertion has failed
-                        self._edges[source].append((number, target))
-                        self._choices[source, number, target] = choices
+                    self._edges[source].append((number, target))
+                    self._choices[source, number, target] = choices
                 if current.is_at_bound():
                     self._cut_off.add(source)
         current.load(start)

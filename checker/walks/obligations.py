@@ -24,10 +24,11 @@ class Obligation(NamedTuple):
 
 
 class Obligations(NamedTuple):
-    """Those that are open in the last state, and the names of the properties that had one or met one."""
+    """Those that are open in the last state, and the properties that were triggered, had one, or met one."""
 
     open: list[Obligation]
     triggered: set[str]
+    pending: set[str]
     met: set[str]
 
 
@@ -53,7 +54,7 @@ class History:
 
     def trace(self, instances: Sequence[LivenessInstance], start: int = 0) -> Obligations:
         """Follow the obligations of these instances from the state after ``start`` steps to the last."""
-        current, found = self._current, Obligations([], set(), set())
+        current, found = self._current, Obligations([], set(), set(), set())
         since: dict[int, int] = {}  # by position in `instances`
         for number in range(start, len(self.states)) if instances else ():
             if number and self._steps[number - 1][0] not in current.reliable:
@@ -61,10 +62,11 @@ class History:
             current.load(self.states[number])
             for position, each in enumerate(instances):
                 if position in since or self.is_triggered(each):
-                    since.setdefault(position, number)
                     found.triggered.add(each.prop.name)
-                    if current.holds(each.strict_goal):
-                        del since[position]
+                    if not current.holds(each.strict_goal):
+                        since.setdefault(position, number)
+                        found.pending.add(each.prop.name)
+                    elif since.pop(position, None) is not None:
                         found.met.add(each.prop.name)
         found.open.extend(Obligation(instances[position], number) for position, number in since.items())
         return found

@@ -13,7 +13,6 @@ from zabcheck.checker.counterexample.builder import LivenessViolation
 from zabcheck.checker.counterexample.failure import attach_path
 from zabcheck.checker.counterexample.recovery import MAX_STATES, Continuation, search_from
 from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.dsl.primitives import checked_assertions
 from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.evaluation.incremental import IncrementalEvaluator
@@ -64,7 +63,8 @@ class Walk:
     varying_fields: set[int] = field(default_factory=set)
     checked_assertions: set[str] = field(default_factory=set)
     triggered: set[str] = field(default_factory=set)
-    confirmed: set[str] = field(default_factory=set)  # liveness properties whose required goals it met
+    pending: set[str] = field(default_factory=set)  # liveness properties whose goal was required and false
+    confirmed: set[str] = field(default_factory=set)  # those of them whose goal it then reached
 
 
 class _WalkEnded(Exception):  # noqa: N818 - not an error
@@ -115,6 +115,7 @@ class Walker:
                 self._settle(schedule, allowed)
                 self._repair(schedule)
                 self._settle(schedule, allowed)
+                self._search_short_cycles(self._history.list_open())  # those steps may have triggered a goal
                 self._seek_deadlock(schedule)
         if not self.walk.violated:
             self._record_confirmed()
@@ -123,7 +124,8 @@ class Walker:
     def _record_confirmed(self) -> None:
         walk = self.walk
         found = self._history.trace([each for each in self._liveness if each.prop.name not in self._known])
-        walk.triggered, walk.confirmed = found.triggered, (walk.confirmed & found.triggered) | found.met
+        walk.triggered, walk.pending = found.triggered, found.pending
+        walk.confirmed |= found.met
         if walk.is_unconfirmed:
             walk.confirmed -= {each.liveness.prop.name for each in found.open}
 
@@ -173,6 +175,7 @@ class Walker:
         pairs = enumerate(zip(initial[0], initial[root], strict=True))
         self.walk.varying_fields.update(index for index, pair in pairs if root and not is_same_value(*pair))
         self._current.load(initial[root])
+        self._current.checked_assertions = self.walk.checked_assertions
         self._history = History(self._current, self.walk.steps)
         self._check_state(self._watched)
 
@@ -207,7 +210,6 @@ class Walker:
             return None
         walk.steps.append(step)
         walk.varying_fields.update(current.changed)
-        walk.checked_assertions |= checked_assertions
         if self._liveness:
             self._history.states.append(current.save())
         self.work += 1
@@ -377,7 +379,6 @@ class Walker:
         current = self._current
         if current.list_successors(self._repairing):
             return
-        self._search_short_cycles(self._history.list_open())  # the last fair steps may have triggered a goal
         for _ in range(STORM_STEPS[1] * self._actors):
             if self._is_final() or self._step(schedule, self._all) is None:
                 self._check_deadlock()

@@ -10,14 +10,13 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.checker.result import RemarkKind, format_names
+from zabcheck.checker.result import format_names
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.commands.guarantees import label_remarks
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES
-from zabcheck.reports.tty.summary import Summary, label_warnings
+from zabcheck.reports.tty.summary import Field, Summary, label_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -29,8 +28,6 @@ if TYPE_CHECKING:
 VERDICTS_BY_SEVERITY = ("violated", "incomplete", "holds")
 _TOTAL_WORDS = {"violated": "violated", "incomplete": "inconclusive", "holds": "passed"}
 NOT_RUN_MESSAGE = "not run (interrupted)"
-# A sweep prints only the remarks that limit what a pass shows.
-_OMITTED_REMARKS = set(RemarkKind) - {RemarkKind.NOT_COVERED, RemarkKind.ASSUMPTION, RemarkKind.WARNING}
 
 
 @dataclass(frozen=True)
@@ -76,7 +73,7 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     found = (row.result.copy_warning for row in rows if row.result and row.result.copy_warning)
     warnings = tuple({warning.where: str(warning) for warning in found}.values())
     passes = (row.result for row in rows if row.result and row.verdict == "holds")
-    limits = (field for result in passes for field in label_remarks(result, _OMITTED_REMARKS))
+    limits = (Field(*caveat) for result in passes for caveat in result.caveats)
     return Summary(
         worst,
         f"{model} with {format_count(len(rows), 'combination')} of bounds: {totals}{suffix}",

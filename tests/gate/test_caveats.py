@@ -10,7 +10,9 @@ import pytest
 import zabcheck
 from tests.traces.restart.ensembles import Server, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME
+from zabcheck.checker import Options, state_machine
 from zabcheck.cli.main import main
+from zabcheck.model_loader import load_model
 from zabcheck.testing.recording_fixture import RecordingFixture
 
 DUEL = """\
@@ -130,3 +132,107 @@ def test_the_warning_of_a_harmful_start_is_kept_and_cached(capsys, request):
         status, (cell,) = run_gate(table, capsys)
         assert (status, cell["caveats"], cell["restart_risks"]) == (0, caveats, [warning])
         assert any(rule == "next start" and warning in message for rule, message in list_sarif_warnings())
+
+
+# P holds only in the bounds that reach its coverage goal, and the variant removes what Q needs.
+WIDENED = """\
+from dataclasses import dataclass, replace
+from zabcheck.checker import Model, option, require
+
+@dataclass(frozen=True)
+class Scope:
+    nodes: int = option(2, "nodes")
+    ghosts: int = option(1, "history variables")
+
+@dataclass
+class State:
+    scope: Scope
+    votes: int = 0
+
+model = Model("widened", "Three votes decide", Scope)
+model.initial(State)
+
+@model.transition()
+def vote(s):
+    require(s.votes < s.scope.nodes)
+    s.votes += 1
+
+model.goal(name="full", reached_with={"nodes": 3})(lambda s: s.votes == 3)
+model.goal(name="begun")(lambda s: s.votes == 1)
+model.eventually(name="P", exercised_by="full")(lambda s: s.votes == 3)
+model.invariant(name="Q", needs={"ghosts": 1})(lambda s: s.votes < 9)
+model.variant("lean", "no history variables")(lambda scope: replace(scope, ghosts=0))
+"""
+
+
+def test_selecting_a_property_does_not_move_a_schedule_or_a_walk_to_other_bounds(zabcheck, capsys):
+    Path("widened.py").write_text(WIDENED)
+    with pytest.raises(pytest.fail.Exception, match="violates P"):
+        zabcheck(Path("widened.py").resolve()).along("vote()").keeps("P")
+    assert main(["simulate", "widened.py"]) == 1
+    search = capsys.readouterr().out.split("Search:")[1].splitlines()[0]
+    assert main(search.split()[1:]) == 1
+
+
+@pytest.mark.slow
+def test_a_selected_property_that_is_not_checked_does_not_pass(capsys):
+    Path("widened.py").write_text(WIDENED)
+    table = '[[check]]\nmodel = "widened.py"\nvariant = "lean"\nnodes = 3\nexpect = "holds"\n'
+    text = f'fail-on-vacuous = true\n{table}property = [["P", "Q"]]\n{table}no-liveness = true\n'
+    assert [(cell["status"], cell["undecided"]) for cell in run_gate(text, capsys)[1]] == [
+        ("undecided", ["Q"]),
+        ("failed", []),
+    ]
+    model = load_model("widened.py")
+    with pytest.warns(UserWarning, match="selecting Q has no effect, because it needs --ghosts 1"):
+        state_machine(model, properties=["Q"], variant="lean")
+    with pytest.warns(UserWarning, match="checks no property"):
+        state_machine(model, variant="lean")
+
+
+@pytest.mark.parametrize(
+    ("selection", "change"),
+    [
+        (["--property", "Q", "--property", "begun"], ("s.votes < s.scope.nodes", "s.votes < 0")),
+        (
+            ["--nodes", "3"],
+            ("s.votes < 2)", "s.votes < 9)\nmodel.invariant(name='new')(lambda s: s.votes < 3)"),
+        ),
+    ],
+    ids=["a selected goal", "a new property"],
+)
+def test_replay_repeats_the_selection_of_the_stored_command(selection, change):
+    Path("before.py").write_text(before := WIDENED.replace("s.votes < 9", "s.votes < 2"))
+    Path("after.py").write_text(before.replace(*change))
+    assert main(["check", "before.py", *selection, "--json", "r.json"]) == 1
+    assert main(["check", "after.py", *selection]) == main(["replay", "r.json", "--model", "after.py"]) == 1
+
+
+def test_a_sweep_shows_the_caveats_of_its_passes(capsys):
+    assert main(["check", "votes.py", "--needed", "4,5"]) == 0
+    assert "Not checked: audited (needs --audit 1)" in capsys.readouterr().out
+
+
+@pytest.mark.slow
+def test_the_doubts_of_a_restart_and_the_vacuous_properties_of_a_composition_are_caveats():
+    restart = zabcheck.check("restart", {"recording": "lost-volume"})
+    assert "Undecided: server 3 cannot start" in str(restart.caveats[0])
+    composed = zabcheck.check("failover", {"servers": 2}, Options(compose=True))
+    vacuous = [name for name, outcome in composed.properties.items() if outcome.vacuous]
+    named = " ".join(text for label, text in composed.caveats if label == "Vacuous")
+    assert "OwnRound" in vacuous
+    assert [name for name in vacuous if composed.labels[name] not in named] == []
+
+
+@pytest.mark.slow
+def test_walks_in_which_no_client_takes_the_lock_fail_on_vacuous(capsys):
+    Path("client.py").write_text(
+        "from zabcheck.testing import exclusive\n"
+        "def work(client, me):\n"
+        "    if client.exists('/job'):\n"
+        "        with exclusive('the printer'):\n"
+        "            pass\n"
+    )
+    text = 'fail-on-vacuous = true\n[[simulate]]\nmodel = "client.py"\nwalks = 5\n'
+    status, (cell,) = run_gate(text, capsys)
+    assert (status, "MutualExclusion" in cell["vacuous"]) == (1, True)

@@ -211,7 +211,8 @@ def _merge_parts(query: Query, election: CheckResult, zab: CheckResult) -> Check
         return zab
     unpreserved = _describe_undecided(query, composition.UNPRESERVED_PROPERTIES, "not checked", NOT_PRESERVED)
     properties = AliasedDict(query.model.glossary, {**unpreserved, **zab.properties, **election.properties})
-    return replace(zab, properties=properties)
+    own = (r for r in election.typed_remarks if r.kind is RemarkKind.VACUOUS and r not in zab.typed_remarks)
+    return append_remarks(replace(zab, properties=properties), *own)
 
 
 def _report_election(zab_query: Query, election: CheckResult) -> CheckResult:

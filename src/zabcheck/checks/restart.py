@@ -217,7 +217,9 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     bounds = list_search_assumptions(restart, scope) if restart.orders or plan.procedure else ()
     assumptions = tuple(dict.fromkeys((*own, *list_plan_assumptions(plan), *bounds)))
     remarks = (Remark(RemarkKind.ASSUMPTION, f"the check assumes that {text}", text) for text in assumptions)
-    search = append_remarks(search, describe_plan(plan), *remarks)
+    doubts = describe_doubts(plan.doubts or restart.limitations, restart.disks)
+    undecided = [Remark(RemarkKind.UNDECIDED, doubts)] if doubts else []
+    search = append_remarks(search, describe_plan(plan), *undecided, *remarks)
     return RestartCheck(
         **vars(replace(search, scope=scope, assumptions=assumptions)),
         restart=restart,

@@ -106,12 +106,13 @@ class Expectation:
         named_status = properties.get(MODEL_GLOSSARY.present(aliases.get(self.name, self.name), properties))
         if verdict == self.form and self._rejects_vacuous and result["vacuous"]:
             return "failed", str(verdict)
-        if (
-            verdict == self.form
-            and self._rejects_vacuous
-            and {"holds", "reached"}.isdisjoint(properties.values())
-        ):
-            return "failed", f"{verdict}, but no property was checked"
+        if verdict == self.form and self._rejects_vacuous:
+            if "holds" not in properties.values() and "reached" not in map(
+                properties.get, result["selected"]
+            ):
+                return "failed", f"{verdict}, but no property was checked"
+            if result["undecided"]:
+                return "undecided", str(verdict)
         if verdict == self.form or (named_status in ("violated", "unreached") and self._expects_violation):
             return "passed", str(verdict) if verdict == self.form else f"{self.name} is {named_status}"
         if self.form == "reaches GOAL" and named_status == "reached":

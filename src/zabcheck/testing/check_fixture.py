@@ -125,7 +125,9 @@ class ModelAssertions:
 
     def _restrict_to(self, name: str) -> ModelAssertions:
         """Return the same query, restricted to the property ``name``."""
-        return replace(self, words=self.words | {"property": name})
+        is_known = (known := self.model.property_name(name)) in self.model.properties
+        pinned = self._build_query().pin_bounds(known) if is_known else {}
+        return replace(self, scope=pinned | self.scope, words=self.words | {"property": name})
 
     @property
     def _search_words(self) -> dict[str, Any]:

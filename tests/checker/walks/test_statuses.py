@@ -4,7 +4,18 @@ from dataclasses import dataclass
 
 import pytest
 
-from zabcheck.checker import Model, Options, Simulation, check, option, require, require_bound, simulate
+from zabcheck.checker import (
+    Model,
+    Options,
+    Simulation,
+    check,
+    choose,
+    ignored,
+    option,
+    require,
+    require_bound,
+    simulate,
+)
 
 
 @dataclass(frozen=True)
@@ -148,3 +159,86 @@ def test_a_violation_leaves_the_other_properties_undecided():
         "answered": "undecided",
         "idle": "exercised",
     }
+
+
+def test_a_step_that_changes_only_an_ignored_counter_can_repeat_forever():
+    @ignored("retries")
+    @dataclass
+    class Sender:
+        is_done: bool = False
+        retries: int = 0
+
+    model = Model("retry", "A send that can fail forever", Scope)
+    model.initial(lambda _: Sender())
+
+    @model.transition()
+    def send(s):
+        require(not s.is_done)
+        if choose((True, False)):
+            s.is_done = True
+        else:
+            s.retries += 1
+
+    model.eventually(name="delivered")(lambda s: s.is_done)
+    assert check(model).verdict == simulate(model, None, Simulation(0, 50)).verdict == "violated"
+
+
+def test_a_goal_that_is_true_before_a_fault_confirms_nothing():
+    model = Model("lockup", "No election succeeds after the leader's crash", Scope)
+    model.initial(State)
+
+    @model.transition(fault=True)
+    def crash(s):
+        require(s.request == "none")
+        s.request = "leaderless"
+
+    @model.transition()
+    def elect(s):
+        require(s.request == "leaderless")
+        require_bound(s.done < s.scope.work)
+        s.done += 1
+
+    model.eventually(name="has_leader")(lambda s: s.request == "none")
+    model.eventually(name="never_false")(lambda s: s.done >= 0)
+    statuses = list_statuses(simulate(model, None, Simulation(0, 50)))
+    assert statuses == {"has_leader": "undecided", "never_false": "exercised"}
+
+
+def test_a_trigger_in_the_last_fair_steps_is_examined():
+    model = Model("chain", "Each goal is the trigger of the next", Scope)
+    model.initial(State)
+
+    @model.transition()
+    def advance(s):
+        require(s.done < 1000)
+        s.done += 1
+
+    @model.transition()
+    def heartbeat(s):
+        require(s.done == 1000)
+        s.request = "ping" if s.request == "none" else "none"
+
+    model.eventually(name="first")(lambda s: s.done >= 700)
+    model.eventually(name="second", when=lambda s: s.done >= 700)(lambda s: s.done == 1000)
+    model.eventually(name="third", when=lambda s: s.done == 1000)(lambda s: s.done < 0)
+    assert simulate(model, None, Simulation(0, 3)).counterexample.property == "third"
+
+
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_coverage_goal_counts_only_in_a_walk_that_checks_the_property(workers):
+    model = build_server("answered")
+    model.varies(lambda random: {"audit": random.randint(0, 1)})
+    for audit in (0, 1):
+        model.goal(name=f"goal{audit}")(lambda s, audit=audit: s.scope.audit == audit and s.done > 0)
+        model.invariant(name=f"p{audit}", needs={"audit": 1}, exercised_by=f"goal{audit}")(
+            lambda s: s.done >= 0
+        )
+    statuses = list_statuses(simulate(model, None, Simulation(0, 40), Options(workers=workers)))
+    assert (statuses["p0"], statuses["p1"]) == ("vacuous", "exercised")
+
+
+def test_an_assertion_in_a_step_without_an_effect_is_exercised():
+    model = build_server("answered")
+    fresh = model.assertion("fresh", "A read is not stale.")
+    model.transition(name="read")(lambda s: fresh.check(s.done >= 0))
+    assert simulate(model, None, Simulation(0, 10)).properties["fresh"].status == "exercised"

@@ -68,11 +68,19 @@ def _restore_options(model: Model[Any], stored: StoredResult, violated: str, def
         model.property_name(name) for name, status in stored.properties.items() if status == "not checked"
     }
     checked = [p for p in model.properties.values() if p.name == violated or p.name in listed - skipped]
-    # A result does not record whether its goals were required, so they are left out.
+    # Up to release 0.5.0, a result does not record whether its goals were required, so they are left out.
     names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)
     # An unknown property may have been renamed; checking all properties covers its new name.
     by_default = {p.name for p in model.properties.values() if p.opt_in is not True}
     checks_all = listed == by_default or not listed < model.properties.keys()
+    if stored.selected is not None and listed <= model.properties.keys():
+        selected = tuple(map(model.property_name, stored.selected))
+        checks_all = not selected and listed <= by_default
+        # The standard suite adds opt-in properties to the default ones.
+        others = (
+            p.name for p in model.properties.values() if not p.opt_in and p.kind is not PropertyKind.GOAL
+        )
+        names = tuple(dict.fromkeys((*names, *(selected or (n for n in others if n not in listed)))))
     liveness = {p.name for p in model.properties.values() if p.kind in LIVENESS_KINDS}
     return replace(
         defaults,
