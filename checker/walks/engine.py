@@ -49,13 +49,11 @@ class Tally:
     failed: int | None = None
     unconfirmed: list[int] = field(default_factory=list)
     fired: Counter[str] = field(default_factory=Counter)
-    reached: dict[str, tuple[int, int]] = field(
-        default_factory=dict
-    )  # by goal: the first walk, and its steps
+    # By goal: the first walk, and its steps.
+    reached: dict[str, tuple[int, int]] = field(default_factory=dict)
     checked: set[str] = field(default_factory=set)
-    idle: dict[str, str] = field(
-        default_factory=dict
-    )  # by property that some walk did not exercise: the reason
+    # By property that some walk did not exercise: the reason.
+    idle: dict[str, str] = field(default_factory=dict)
     exercised: set[str] = field(default_factory=set)
     pending: set[str] = field(default_factory=set)
     confirmed: set[str] = field(default_factory=set)
@@ -94,9 +92,8 @@ class RandomSimulation:
         self.problem, self.simulation = problem, simulation
         self._scopes = ScopeSource(problem, query, simulation.seed)
         self._tally = Tally()
-        self._seen = (
-            Tally()
-        )  # the walks of this process, which spare later ones the search for the same evidence
+        # The walks of this process. Later ones do not look for the same evidence again.
+        self._seen = Tally()
         self._known: set[str] = set()
         self._walker: Walker | None = None
         self._phase = ""
@@ -134,12 +131,11 @@ class RandomSimulation:
         """Record what the walks left open. Return ``reason``, unless they finished without checking anything."""
         tally, options = self._tally, self.problem.options
         checked = (stats.problem or self.problem).selection.checked
+        unreached = {*options.properties, options.witness} - tally.reached.keys()
         for prop in checked:
             if prop.name in tally.pending - tally.confirmed:
                 stats.undecided_reasons[prop.name] = UNCONFIRMED
-            elif prop.kind is PropertyKind.GOAL and prop.name in {*options.properties, options.witness} - {
-                *tally.reached
-            }:
+            elif prop.kind is PropertyKind.GOAL and prop.name in unreached:
                 stats.undecided_reasons[prop.name] = UNREACHED
         if reason.cause is not StopCause.WALKS_FINISHED:
             return reason
