@@ -48,7 +48,7 @@ def test_everything_agrees_with_the_oracle(seed, tmp_path):
 def test_warm_caches_change_nothing(seed, tmp_path):
     trial = run_trial(seed, tmp_path, warms_caches=True)
     assert_agreement(trial)
-    assert trial.compared["warm search: evaluations"]
+    assert trial.compared["warm search: fewer evaluations"]
 
 
 @pytest.mark.slow

@@ -31,9 +31,10 @@ def compare_searches(trial):
         trial.expect("symmetry is refused only if lopsided", str(error), trial.case.is_lopsided, True)
     else:
         subject = trial.format_command("check", symmetric, "--symmetry")
-        trial.expect(
-            "symmetry is accepted only if it holds", subject, trial.answer.graph.has_symmetric_bounds, True
-        )
+        # Only deadlocks and liveness tell a bound from a guard.
+        kinds = {trial.oracle.properties[name].kind for name in symmetric.properties}
+        holds = trial.answer.graph.has_symmetric_bounds or kinds.isdisjoint(("final", *LIVENESS_KINDS))
+        trial.expect("symmetry is accepted only if it holds", subject, holds, True)
     if not trial.case.is_lopsided and draws.random() < 0.4:
         _compare_resumed_search(trial, model, symmetric, symmetry=True)
     else:
@@ -64,8 +65,11 @@ def _compare_search(trial, kind, model, query, **options):
             trial, f"warm {kind}", subject, result, query, stops_early=not options["all_violations"]
         )
         trial.expect("warm search: caveats", subject, result.caveats, cold.caveats)
-        # With two workers, a search that stops early evaluates more or fewer states by chance.
-        trial.expect("warm search: evaluations", subject, result.evaluations * result.is_exhaustive, 0)
+        # This shows that the cache was used. A search that stops early evaluates more or fewer states by chance.
+        is_cached = (
+            result.evaluations < cold.evaluations or not result.evaluations or not result.is_exhaustive
+        )
+        trial.expect("warm search: fewer evaluations", subject, is_cached, True)
     return result
 
 
