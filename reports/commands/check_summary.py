@@ -83,7 +83,10 @@ def summarize_check(result: CheckResult) -> Summary:
 
 
 def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]) -> Summary:
-    """Return the summary with ``commands``. If it is too long, omit the gaps of properties that are vacuous anyway."""
+    """Return the summary with ``commands``. If it is too long, omit the gaps of vacuous properties.
+
+    If that is not enough, a vacuous pass also omits the commands.
+    """
     summary = replace(summarize_check(result), next_commands=commands)
     vacuous = {name for name, outcome in result.properties.items() if outcome.vacuous}
     optional = {
@@ -94,8 +97,9 @@ def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]
         and vacuous.issuperset(remark.properties)
     }
     shorter = replace(summary, caveats=tuple(field for field in summary.caveats if field not in optional))
-    # If neither fits, omitting the lines gains nothing.
-    return choose_layout((summary, shorter, summary)) if optional else summary
+    shortest = replace(shorter, next_commands=()) if result.vacuous and not result.trace else shorter
+    # If none fits, omitting the lines gains nothing.
+    return choose_layout((summary, shorter, shortest, summary)) if shortest != summary else summary
 
 
 def _print_body(console: Console, result: CheckResult) -> None:
@@ -121,7 +125,10 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
 def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
     """Yield why the main properties are vacuous; else why the others are, unless there are many reasons."""
     remarks = [remark for remark in result.typed_remarks if remark.kind is RemarkKind.VACUOUS]
-    main = {*list_main_properties(result), *result.vacuous}
+    main = {
+        *list_main_properties(result),
+        *(result.vacuous if result.walks else ()),
+    }  # walks have no checklist
     few = remarks if len(remarks) <= _MAX_VACUITY_REASONS else []
     for remark in [remark for remark in remarks if main.intersection(remark.properties)] or few:
         yield label_remark(remark, result.labels)

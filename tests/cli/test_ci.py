@@ -76,7 +76,7 @@ def run_with_reports(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callab
 @pytest.mark.parametrize(
     ("arguments", "status", "verdict"),
     [
-        (("check", "zab", *TINY, "--ghosts", "0"), 0, "holds"),
+        (("check", "zab", *TINY, "--ghosts", "0", "--transactions", "2"), 0, "holds"),
         (("check", "zab", *TINY, "--max-states", "2"), 3, "incomplete"),
         (("check", "zookeeper", "--bug", "ZOOKEEPER-1419"), 1, "violated"),
         (("simulate", "zab", "--walks", "3", "--seed", "1"), 3, "incomplete"),

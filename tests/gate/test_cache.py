@@ -114,7 +114,7 @@ def check_edit(name, monkeypatch, capsys):
     if table != USER_MODEL:
         capsys.readouterr()
         assert main(["gate"]) == 0
-        assert capsys.readouterr().out.endswith("(cached)\n")
+        assert capsys.readouterr().out.splitlines()[1].endswith("(cached)")
     edit(1, monkeypatch)
     assert (main(["gate"]), main(["gate", "--no-cache"])) == (1, 1), name
     edit(0, monkeypatch)

@@ -122,7 +122,7 @@ def test_cached_tables_record_which_assertions_were_checked(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    results = [check(shipped("zab"), {"servers": 2}, engine="native") for _ in range(2)]
+    results = [check(shipped("zab"), {"servers": 2, "transactions": 2}, engine="native") for _ in range(2)]
     assert results[1].evaluations == 0
     assert results[0].remarks == results[1].remarks
     assert [name for name, outcome in results[1].properties.items() if outcome.vacuous] == ["P2"]

@@ -145,7 +145,9 @@ def test_a_distributed_checkpoint_of_53db6445_resumes(tmp_path):
     options = {"liveness": False, "resume": tmp_path / "search"}
     assert len(on_ranks(2, ZAB, {"servers": 2}, limits=Limits(depth=1), **options)[0].states_by_depth) == 12
     result, _ = on_ranks(2, ZAB, {"servers": 2}, **options)
-    assert facts(result) == facts(native(ZAB, {"servers": 2}, liveness=False))
+    expected = facts(native(ZAB, {"servers": 2, "revision": 1}, liveness=False))
+    expected["remarks"] += ("using --revision 1 to resume the checkpoint in its original model",)
+    assert facts(result) == expected
 
 
 def test_a_message_holds_a_state_once():

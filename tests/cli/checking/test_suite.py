@@ -309,7 +309,7 @@ def test_a_gate_table_without_a_model_runs_the_suite(zabcheck):
     for _ in ("computed", "cached"):
         outcome = zabcheck("gate")
         assert outcome.status == 1
-        assert "Rerun:  zabcheck check zookeeper --storage fine --release 3.9.5" in outcome.out
+        assert "Rerun:       zabcheck check zookeeper --storage fine --release 3.9.5" in outcome.out
         (evidence,) = Path("zabcheck-evidence").glob("*/run.json")
         assert zabcheck("replay", evidence).status == 1
 
