@@ -25,7 +25,7 @@ UNKNOWN_ORIGINAL = (
 
 @dataclass(frozen=True)
 class StoredQuery:
-    """What a file says about the query that produced it."""
+    """The stored options and variants of the query that produced a file."""
 
     scope: Mapping[str, Any] = field(default_factory=dict)
     variants: tuple[str, ...] = ()

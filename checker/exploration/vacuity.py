@@ -21,7 +21,7 @@ _NEVER_VACUOUS = PropertyKind.GOAL, PropertyKind.FINAL
 
 
 class Evidence(Protocol):
-    """What a search or a walk has seen; see `SearchStats`."""
+    """The coverage data of a search or a walk, with the fields of `SearchStats`."""
 
     varying_fields: set[int]
     checked_assertions: set[str]

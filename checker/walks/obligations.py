@@ -24,7 +24,7 @@ class Obligation(NamedTuple):
 
 
 class Obligations(NamedTuple):
-    """Those that are open in the last state, and the properties that were triggered, had one, or met one."""
+    """The open obligations of the last state, and the properties with a true trigger, an obligation, or a met one."""
 
     open: list[Obligation]
     triggered: set[str]
