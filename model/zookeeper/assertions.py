@@ -16,7 +16,8 @@ leadership = model.assertion("Leadership2")
 initial_history_integrity = model.assertion("InitialHistoryIntegrity")
 decision_support = model.assertion("DecisionSupport")
 own_round = model.assertion("OwnRound")
-no_false_election = model.assertion("NoFalseElection")
+# DecisionSupport implies it, and a correct election seldom gets to the step that checks it.
+no_false_election = model.assertion("NoFalseElection", unreachable=True)
 # Liveness exempts a stopped server, so a server must not be able to stop itself.
 no_exit = model.assertion("NoExit", unreachable=True)
 model.properties["NoExit"] = replace(

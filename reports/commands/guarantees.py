@@ -41,12 +41,21 @@ def describe_scopes(result: CheckResult) -> Iterator[Field]:
 
 
 def describe_failed_scope(result: CheckResult) -> Iterator[Field]:
-    """Name the scope that ended the suite, to which ``result`` belongs."""
+    """Name the part of the suite to which ``result`` belongs, unless it combines all parts."""
+    if not result.suite or result.model == SUITE_NAME:
+        return
+    if result.walks:
+        searched = sum(scope.verdict != "not checked" for scope in result.suite)
+        yield Field(
+            "Scope",
+            f"the random walks of the standard suite, after {searched} of its {len(result.suite)} searches",
+        )
+        return
     for number, scope in enumerate(result.suite, 1):
-        if scope.verdict not in ("holds", "not checked"):
+        # Several scopes can be incomplete.
+        if (scope.verdict, scope.distinct_states) == (result.verdict, result.distinct_states):
             yield Field("Scope", f"{scope.name} ({number} of {len(result.suite)} in the standard suite)")
-    if result.suite and result.walks and result.model != SUITE_NAME:
-        yield Field("Scope", f"the random walks of the standard suite; all {len(result.suite)} searches hold")
+            return
 
 
 def _describe_size(search: PartResult | ScopeResult) -> str:

@@ -108,5 +108,6 @@ class CacheSection:
 
 
 GATE_RESULTS = CacheSection("gate", 4096)
-TABLES = CacheSection("tables", 64)
+# The suite stores an entry per scope. If other checks evict one, each miss evicts the entry that is needed next.
+TABLES = CacheSection("tables", 256)
 SEARCHES = CacheSection("searches", 4)

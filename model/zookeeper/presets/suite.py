@@ -15,7 +15,7 @@ from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.model import zookeeper
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.bounds import NOUNS
-from zabcheck.model.zookeeper.presets import failover
+from zabcheck.model.zookeeper.presets import failover, fle
 from zabcheck.model.zookeeper.random_options import NOT_VARIED, ROLLING_GAP
 from zabcheck.model.zookeeper.scope import Scope
 
@@ -24,11 +24,10 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Model
 
+# Few scopes check this guarantee, so a pass says how many do.
+EVENTUAL_GUARANTEE = "CommittedEventually"
 # By property: the guarantee that it expresses.
-GUARANTEES = {
-    **failover.model.guarantees,
-    "CommittedEventually": "committed proposals eventually reach every server",
-}
+GUARANTEES = {**failover.model.guarantees, EVENTUAL_GUARANTEE: "commits eventually reach every server"}
 # The situations that exercise the guarantees. The suite fails unless each occurs in some scope.
 REQUIRED_GOALS = (
     "UnannouncedCommitSurvives",
@@ -54,6 +53,7 @@ class SuiteScope:
     base: Model[Any] = failover.model
     refines: bool = False
     variants: tuple[str, ...] = ()  # besides the user's
+    liveness: bool = True  # false for ``--no-liveness``
 
     def build_model(self) -> Model[Any]:
         """Return the base model, in which the added properties are checked by default."""
@@ -161,14 +161,20 @@ _SMALL_SCOPES = (
     SuiteScope("vote by vote, an observer that rejoins", _OBSERVER | _NO_CRASH | _NO_WRITE | {"timeouts": 1}),
     SuiteScope("vote by vote, network faults", _NO_CRASH | _NO_WRITE | {"partitions": 1, "timeouts": 1}),
 )
-# The first five are cheap and general, and the last take longest. The first starts cold, so that servers that never
-# begin to serve are reported with a run; most others need a serving ensemble for their initial states.
-SCOPES = (
+# These are cheap and general. The first starts cold, so that servers that never begin to serve are reported with a
+# run; most others need a serving ensemble for their initial states.
+_EARLY_SCOPES = (
     SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, base=zookeeper.model),
     SuiteScope("four servers", _COARSEST | _SAFETY | {"servers": 4, "epochs": 3}),
     SuiteScope("three crashes, no write", _ABSTRACT | _NO_WRITE | {"crashes": 3, "epochs": 5}),
     SuiteScope("a partition", _ABSTRACT | {"partitions": 1}),
-    SuiteScope("two writes, liveness", _COARSE | {"transactions": 2}, ("CommittedEventually",)),
+    SuiteScope("two writes, liveness", _COARSE | {"transactions": 2}, (EVENTUAL_GUARANTEE,)),
+    # A wrong order of votes shows in one round. A second round has 36 times as many states.
+    SuiteScope("the election alone", {"rounds": 1}, base=fle.model, liveness=False),
+)
+# The last take longest.
+SCOPES = (
+    *_EARLY_SCOPES,
     *_SMALL_SCOPES,
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
     SuiteScope("unequal logs, two crashes", _UNEQUAL | _NO_WRITE | {"grain": "fine", "crashes": 2}, _LAG),
@@ -183,9 +189,17 @@ SCOPES = (
     SuiteScope("refinement of the proved protocol", {"election": "abstract"}, refines=True),
 )
 # The random walks of the suite and of `zabcheck simulate`. They draw every option except the release.
-WALKS = SuiteScope("random walks", {}, (*_LAG, "CommittedEventually"), base=zookeeper.model)
+WALKS = SuiteScope("random walks", {}, (*_LAG, EVENTUAL_GUARANTEE), base=zookeeper.model)
 # The count keeps the walks below half of the CPU time of the scopes.
 WALK_SEED, WALK_COUNT = 0, 600
+# The first walks run after the early scopes, because they find more faults per second than the other scopes do.
+EARLY_SCOPE_COUNT, EARLY_WALK_COUNT = len(_EARLY_SCOPES), 100
+
+
+def describe_model_gaps(scope: Scope) -> str:
+    """Describe what the model leaves out in any bounds, with the release and the variants of ``scope``."""
+    stall = "; the stall reconfig-joiner-ahead" * scope.switches.exempts_joiner_ahead
+    return f"the known deviations (docs/models/zookeeper.md#known-deviations){stall}"
 
 
 def describe_gaps(

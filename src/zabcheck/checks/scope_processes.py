@@ -1,4 +1,4 @@
-"""Runs the scopes of the suite side by side, each in a forked process.
+"""Runs the scopes of the suite and its first walks side by side, each in a forked process.
 
 Threads would not help, because half of a scope's time builds tables in Python. The processes share the workers: each
 has one thread while scopes are waiting, and then takes over the threads of those that end.
@@ -27,6 +27,7 @@ from zabcheck.checker.native_engine.memory_budget import AVAILABLE_SHARE
 from zabcheck.checker.native_engine.mpi import MpiWorld
 from zabcheck.checker.result import Progress
 from zabcheck.checker.run import native_available
+from zabcheck.checks.suite import ends_suite
 from zabcheck.child_process import describe_exit, exit_with_parent
 from zabcheck.own_process import can_fork
 
@@ -42,16 +43,18 @@ if TYPE_CHECKING:
 # Bytes that suffice for any built-in scope.
 MIN_PROCESS_MEMORY = 512 << 20
 _SIGNALS = signal.SIGINT, signal.SIGTERM
-_SHARED_STOPS = StopCause.INTERRUPTED, StopCause.TIME_LIMIT
+# The main process would get no further.
+_FINAL_CAUSES = StopCause.INTERRUPTED, StopCause.TIME_LIMIT, StopCause.BOUND, StopCause.WALKS_FINISHED
 
 
 @dataclass(frozen=True)
 class Job:
-    """A scope's query, and the function that checks it."""
+    """The query of a scope or of walks, and the function that checks it."""
 
     query: Query
     run: Callable[[Query], CheckResult]
     uses_threads: bool
+    is_search: bool = True  # false for walks
 
 
 @dataclass
@@ -76,27 +79,28 @@ def count_processes(options: Options) -> int:
 
 
 class ScopeProcesses:
-    """Runs ``jobs`` in at most ``count`` processes, up to the first job that does not hold."""
+    """Runs ``jobs`` in at most ``count`` processes, up to the first job that ends the suite."""
 
     def __init__(self, jobs: Sequence[Job], count: int) -> None:
         self._jobs, self._count = jobs, min(count, len(jobs))
         self._options = jobs[0].query.options
         self._memory_share = _measure_free_memory(self._options) // self._count
-        # A job without threads starts first, because at the end it would leave the other workers idle.
-        self._waiting = sorted(range(len(jobs)), key=lambda number: jobs[number].uses_threads)
+        # A search without threads starts first, because at the end it would leave the other workers idle.
+        self._waiting = sorted(range(len(jobs)), key=lambda n: jobs[n].uses_threads or not jobs[n].is_search)
         self._running: dict[Connection, _Child] = {}
         self._results: dict[int, CheckResult] = {}
 
     def run(self, report: Callable[[int, dict[int, Progress]], None]) -> dict[int, CheckResult]:
         """Return the results by job number. The caller must itself run any job that it needs and that has none.
 
-        ``report`` gets the number of results and the progress of the running jobs, and may raise `StopSearch`.
+        ``report`` gets the number of finished searches and the progress of running jobs, and may raise `StopSearch`.
         """
-        _prepare_fork()
+        _prepare_fork(self._jobs[0].query)
         try:
             while self._waiting or self._running:
                 try:
-                    report(len(self._results), {c.number: c.progress for c in self._running.values()})
+                    done = sum(self._jobs[number].is_search for number in self._results)
+                    report(done, {c.number: c.progress for c in self._running.values()})
                     poll_deadline()
                     while self._waiting and len(self._running) < self._count:
                         self._start(self._waiting.pop(0))
@@ -117,7 +121,8 @@ class ScopeProcesses:
         job, context = self._jobs[number], multiprocessing.get_context("fork")
         options = job.query.options
         limits = replace(options.limits, memory=self._memory_share)
-        query = replace(job.query, options=replace(options, limits=limits))
+        workers = options.workers if job.uses_threads else 1
+        query = replace(job.query, options=replace(options, limits=limits, workers=workers))
         # Until the child has its own handlers, a signal would run those of this process.
         mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
         try:
@@ -152,7 +157,7 @@ class ScopeProcesses:
         self._end(connection)
         if message is not None:
             self._results[child.number] = message
-        if message is None or message.verdict != "holds":
+        if message is None or ends_suite(message):
             self._cancel_after(child.number)
 
     def _count_threads(self, number: int) -> int:
@@ -179,14 +184,19 @@ class ScopeProcesses:
         connection.close()
 
 
-def _prepare_fork() -> None:
+def _prepare_fork(query: Query) -> None:
     """Do once what every child would otherwise repeat."""
     import zabcheck.checker.native_engine.bfs  # noqa: PLC0415 - needs the compiled core
     import zabcheck.checks.reduction  # noqa: PLC0415 - only the children use it
     import zabcheck.checks.root_cause  # noqa: F401, PLC0415 - as above
     from zabcheck.checker.native_engine.persistence.cache import make_key  # noqa: PLC0415 - as above
+    from zabcheck.checker.native_engine.source_dependencies import find_model_modules  # noqa: PLC0415 - as above
 
     make_key()  # hashes the package
+    if query.options.cache:
+        find_model_modules(
+            {query.model.scope.__module__}
+        )  # parses the model's sources, as loading tables does
 
 
 def _work(job: Job, connection: Connection) -> None:
@@ -208,7 +218,7 @@ def _work(job: Job, connection: Connection) -> None:
             signal.signal(signal.SIGTERM, lambda *_: request_stop())
             signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
             result = job.run(job.query.with_progress_listener(on_progress))
-            is_final = result.stop_reason is None or result.stop_reason.cause in _SHARED_STOPS
+            is_final = result.stop_reason is None or result.stop_reason.cause in _FINAL_CAUSES
             signal.signal(signal.SIGTERM, signal.SIG_IGN)
         connection.send(result if is_final else None)
     except BaseException:  # noqa: BLE001 - the main process meets the same error

@@ -6,13 +6,22 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause, abbreviate_names
 from zabcheck.checker.dsl.property_catalog import AliasedDict
 from zabcheck.checker.dsl.scope import format_flag, format_subject, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query, collect_explicit_values
 from zabcheck.checker.exploration.verdicts import BOUNDED_LIVENESS
-from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME, Remark, RemarkKind, ScopeResult
+from zabcheck.checker.result import (
+    REFINEMENT_PROPERTY,
+    SUITE_NAME,
+    Remark,
+    RemarkKind,
+    ScopeResult,
+    append_remarks,
+)
+from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.bounds import describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
@@ -32,6 +41,8 @@ _SINGLE_SEARCH_OPTIONS = {
         for name in ("witness", "all_violations", "symmetry", "compose", "checkpoint", "resume")
     },
 }
+# The remarks of the walks that a pass of the suite repeats.
+_WALK_CAVEATS = RemarkKind.NOT_COVERED, RemarkKind.UNDECIDED
 
 
 def make_model_error(flag: str) -> UsageError:
@@ -68,6 +79,7 @@ def _build_scope_query(
 ) -> Query:
     """Build a scope's query. The bounds that a variant would widen are set explicitly, so that they stay."""
     model, bounds = scope.build_model(), dict(scope.bounds)
+    options = replace(options, liveness=scope.liveness)
     if release != model.scope().release:
         bounds["release"] = release
     variant = (*((variant,) if isinstance(variant, str) else variant or ()), *scope.variants)
@@ -81,30 +93,87 @@ def _build_scope_query(
     return replace(build_query(model, bounds, options, variant), remarks=plain.remarks)
 
 
-def summarize_suite(
-    queries: Sequence[Query], results: Sequence[CheckResult], walks: CheckResult | None = None
-) -> tuple[CheckResult, Query | None]:
-    """Return the suite's result, given those of its scopes up to the first that does not hold.
+def is_undecided(result: CheckResult) -> bool:
+    """Return whether a search has found no violation in its whole scope, but a bound leaves a property undecided."""
+    return result.stop_reason is not None and result.stop_reason.cause is StopCause.BOUND
 
-    The second value is that scope's query, or ``None`` if all hold. If they do, ``walks`` is the result of the random
-    walks, which takes a scope's place if it has a violation or was stopped.
+
+def ends_suite(result: CheckResult) -> bool:
+    """Return whether a scope or the walks have found a violation, or were stopped."""
+    return not (result.verdict == "holds" or result.has_finished_walks or is_undecided(result))
+
+
+def merge_walks(earlier: CheckResult | None, later: CheckResult) -> CheckResult:
+    """Return ``later`` with the counts of all walks and, unless it has a violation, with the earlier caveats."""
+    if earlier is None or (first := earlier.walks) is None or (second := later.walks) is None:
+        return later
+    sample = replace(
+        second,
+        count=first.count + second.count,
+        steps=first.steps + second.steps,
+        longest=max(first.longest, second.longest),
+        unconfirmed=first.unconfirmed + second.unconfirmed,
+        drawn={
+            name: tuple(sorted({*first.drawn.get(name, ()), *second.drawn.get(name, ())}))
+            for name in first.drawn | second.drawn
+        },
+    )
+    if later.stop_reason is None:
+        return replace(later, walks=sample)
+    reason = replace(later.stop_reason, walks=sample.count, steps=sample.steps)
+    exemptions = tuple(dict.fromkeys(earlier.exemptions + later.exemptions))
+    return append_remarks(
+        replace(later, walks=sample, stop_reason=reason, reason=str(reason), exemptions=exemptions),
+        *(r for r in earlier.typed_remarks if r.kind in _WALK_CAVEATS and r not in later.typed_remarks),
+    )
+
+
+def summarize_suite(
+    queries: Sequence[Query], results: Sequence[CheckResult | None], walks: CheckResult | None = None
+) -> tuple[CheckResult, Query | None]:
+    """Return the suite's result, given those of the scopes and walks so far. A skipped scope has ``None``.
+
+    It is the result that ended the suite, or else that of the first undecided scope, and comes with its query. If there
+    is neither, it is the combined result, and comes with ``None``.
     """
     rows = tuple(_summarize_scopes(queries, results))
-    if results[-1].verdict != "holds":
-        return replace(results[-1], suite=rows), queries[len(results) - 1]
-    if walks and not walks.has_finished_walks:
-        return replace(walks, suite=rows), prepare_walks(queries[0])
-    return replace(_combine(queries[0], results, walks), suite=rows), None
+    searched = [(result, query) for result, query in zip(results, queries, strict=False) if result]
+    undecided = [
+        row.name for row, result in zip(rows, results, strict=False) if result and is_undecided(result)
+    ]
+    if walks and ends_suite(walks):
+        result, query = walks, prepare_walks(queries[0])
+    elif ends_suite(searched[-1][0]):
+        result, query = searched[-1]
+    elif undecided:
+        result, query = next(pair for pair in searched if is_undecided(pair[0]))
+    else:
+        return replace(_combine(queries[0], [result for result, _ in searched], walks), suite=rows), None
+    if undecided and result.verdict != "violated":
+        result = append_remarks(result, _describe_undecided(undecided, rows, walks))
+    return replace(result, suite=rows), query
+
+
+def _describe_undecided(names: list[str], rows: Sequence[ScopeResult], walks: CheckResult | None) -> Remark:
+    """Name the scopes that a bound leaves undecided, and count the scopes and walks that found nothing."""
+    quoted = abbreviate_names([f'"{name}"' for name in names])
+    holding = format_count(sum(row.verdict == "holds" for row in rows), "other")
+    sampled = format_count(walks.walks.count if walks and walks.walks else 0, "walk")
+    brief = f"{len(names)} of the suite's {len(rows)} searches ({quoted}); no violation in {holding} and {sampled}"
+    return Remark(RemarkKind.UNDECIDED, f"a bound leaves undecided {brief}", brief)
 
 
 def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]:
     """Return the arguments of the command for one scope, which select its trace's property if necessary."""
     added = {name for scope in suite.SCOPES for name in scope.added}
     name = result.trace.property if result and result.trace else None
-    return [*query.title.split(), *(("--property", name) if name and name in added else ())]
+    selection = ("--property", name) if name and name in added else ()
+    return [*query.title.split(), *["--no-liveness"] * (not query.options.liveness), *selection]
 
 
-def _summarize_scopes(queries: Sequence[Query], results: Sequence[CheckResult]) -> Iterator[ScopeResult]:
+def _summarize_scopes(
+    queries: Sequence[Query], results: Sequence[CheckResult | None]
+) -> Iterator[ScopeResult]:
     for number, (scope, query) in enumerate(zip(suite.SCOPES, queries, strict=True)):
         result = results[number] if number < len(results) else None
         command = ["zabcheck", "refine" if scope.refines else "check", *list_arguments(query, result)]
@@ -124,10 +193,15 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
     for result in results:
         for name, outcome in result.properties.items():
             properties[name] = max(outcome, properties.get(name, outcome), key=_rate_evidence)
-    if refinements := sum(REFINEMENT_PROPERTY in result.properties for result in results):
-        extent = "one search" if refinements == 1 else f"{refinements} searches"
-        sentence = f"In {extent}, the model follows the proved protocol."
+    if REFINEMENT_PROPERTY in properties:
+        sentence = (
+            f"In {_count_searches(results, REFINEMENT_PROPERTY)}, the model follows the proved protocol."
+        )
         properties[REFINEMENT_PROPERTY] = replace(properties[REFINEMENT_PROPERTY], sentence=sentence)
+    guarantees = {
+        name: f"in {_count_searches(results, name)}, {claim}" if name == suite.EVENTUAL_GUARANTEE else claim
+        for name, claim in suite.GUARANTEES.items()
+    }
     missing = [name for name in suite.REQUIRED_GOALS if properties[name].verdict != "reached"]
     for result in results:
         if (change := result.properties.get(suite.CHANGE_GOAL)) and change.verdict == "unreached":
@@ -150,7 +224,7 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
         subject=format_subject(query.model.subject_in(query.varied_scope), {}, query.variants),
         verdict="violated" if missing else "holds",
         properties=AliasedDict(query.model.glossary, properties),
-        guarantees=dict(suite.GUARANTEES),
+        guarantees=guarantees,
         labels=results[-1].labels,
         vacuous=(),
         exemptions=tuple(
@@ -183,6 +257,14 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
     )
 
 
+def _count_searches(results: Sequence[CheckResult], name: str) -> str:
+    """Say in how many searches a property holds."""
+    count = sum(
+        name in result.properties and result.properties[name].verdict == "holds" for result in results
+    )
+    return "one search" if count == 1 else f"{count} searches"
+
+
 def _rate_evidence(outcome: PropertyResult) -> tuple[bool, bool, bool]:
     return outcome.verdict != "not checked", outcome.verdict != "unreached", not outcome.vacuous
 
@@ -191,7 +273,10 @@ def _list_remarks(
     query: Query, results: Sequence[CheckResult], walks: CheckResult | None
 ) -> Iterator[Remark]:
     """Yield the caveats of a suite in which no scope found a violation."""
-    scopes = [result.scope for result in results]
+    scopes = [
+        result.scope if scope.liveness else result.scope | {"liveness": "off"}
+        for scope, result in zip(suite.SCOPES, results, strict=True)
+    ]
     limits = suite.find_limits(scopes)
     largest = " and ".join(describe_counts(limits).rsplit(", ", 1))
     if all(suite.find_limits([scope]) != limits for scope in scopes):
@@ -209,9 +294,10 @@ def _list_remarks(
         for remark in result.typed_remarks
         if remark.kind is RemarkKind.ASSUMPTION
         or not set(result.exemptions).isdisjoint(remark.properties)
-        or (result is walks and remark.kind in (RemarkKind.NOT_COVERED, RemarkKind.UNDECIDED))
+        or (result is walks and remark.kind in _WALK_CAVEATS)
     )
-    gaps = suite.describe_gaps(scopes, walks.walks.drawn if walks and walks.walks else None)
+    drawn = walks.walks.drawn if walks and walks.walks else None
+    gaps = f"{suite.describe_model_gaps(query.varied_scope)}; {suite.describe_gaps(scopes, drawn)}"
     is_cut = any(remark.brief == BOUNDED_LIVENESS for result in results for remark in result.typed_remarks)
     notes = {outcome.note for result in results for outcome in result.properties.values()}
     if is_cut or query.model.spare_bounds_note in notes:

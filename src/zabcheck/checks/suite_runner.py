@@ -1,4 +1,4 @@
-"""Runs the scopes of the standard suite. The result is that of running them one by one, and then the walks."""
+"""Runs the standard suite. The result is that of running its scopes and walks one by one, in a fixed order."""
 
 from __future__ import annotations
 
@@ -7,14 +7,14 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.errors import CheckerError, UsageError
 from zabcheck.checker.exploration.problem import read_current_memory
 from zabcheck.checker.exploration.simulation import Simulation
 from zabcheck.checker.exploration.watchdog import enforce_limits
 from zabcheck.checker.result import SuiteProgress
 from zabcheck.checks.abstract_refinement import check_as_property
 from zabcheck.checks.scope_processes import Job, ScopeProcesses, count_processes
-from zabcheck.checks.suite import prepare_walks, summarize_suite
+from zabcheck.checks.suite import ends_suite, is_undecided, merge_walks, prepare_walks, summarize_suite
 from zabcheck.model.zookeeper.presets import suite
 
 if TYPE_CHECKING:
@@ -32,28 +32,25 @@ def run_suite(
 ) -> tuple[CheckResult, Query | None]:
     """Check the scopes with ``run``, unless they check refinement. They share the workers, the time and the memory.
 
-    Return the result of the first scope that does not hold, with its query. If all hold, return their combined result
-    and ``None``. ``listener`` replaces those of the queries, and ``on_error`` gets a scope that raises an error.
-    The random walks count as a last scope; ``run`` gets their parameters as ``simulation``.
+    Return what `summarize_suite` does, after the first violation or limit, or at the end. ``listener`` replaces those
+    of the queries, and ``on_error`` gets a scope that raises an error. For the random walks, ``run`` gets their
+    parameters as ``simulation``.
     """
     started, options, peak_memory = time.monotonic(), queries[0].options, 0
-    jobs = [
-        Job(query, check_as_property if scope.refines else run, uses_threads=not scope.refines)
-        for scope, query in zip(suite.SCOPES, queries, strict=True)
-    ]
+    scopes, jobs = zip(*_list_jobs(queries, run), strict=True)
+    results: list[CheckResult | None] = []
+    walks: CheckResult | None = None
 
     def report(done: int, running: dict[int, Progress], memory: int) -> None:
         nonlocal peak_memory
         peak_memory = max(peak_memory, memory)
         if listener:
-            scopes = {
-                (*suite.SCOPES, suite.WALKS)[number].name: running[number] for number in sorted(running)
-            }
-            remarks = tuple(remark for progress in scopes.values() for remark in progress.remarks)
-            seconds = time.monotonic() - started
+            named = {scopes[number].name: running[number] for number in sorted(running)}
+            remarks = tuple(remark for progress in named.values() for remark in progress.remarks)
+            seconds, total = time.monotonic() - started, len(queries)
             listener(
                 SuiteProgress(
-                    seconds, memory_bytes=memory, remarks=remarks, done=done, total=len(jobs), running=scopes
+                    seconds, memory_bytes=memory, remarks=remarks, done=done, total=total, running=named
                 )
             )
 
@@ -61,37 +58,59 @@ def run_suite(
         report(done, running, read_current_memory() + sum(each.memory_bytes for each in running.values()))
 
     def on_own_progress(number: int, progress: Progress) -> None:
-        report(len(finished), {number: progress}, progress.memory_bytes)
+        done = sum(jobs[each].is_search for each in finished)
+        report(done, {number: progress}, progress.memory_bytes)
 
-    def run_here(number: int) -> CheckResult:
-        query = queries[number]
+    def run_here(number: int) -> CheckResult | None:
+        query = jobs[number].query
         try:
             return jobs[number].run(
                 query.with_progress_listener(partial(on_own_progress, number)) if listener else query
             )
-        except CheckerError:
-            on_error(suite.SCOPES[number], query)
+        except CheckerError as error:
+            if not jobs[number].is_search:
+                raise
+            # If a fault keeps the servers from serving, most scopes have no initial state. The undecided run shows why.
+            if isinstance(error, UsageError) and any(map(is_undecided, filter(None, results))):
+                return None
+            on_error(scopes[number], query)
             raise
 
-    def run_walks() -> CheckResult:
-        query = prepare_walks(queries[0])
-        if listener:
-            query = query.with_progress_listener(partial(on_own_progress, len(jobs)))
-        return run(query, simulation=Simulation(suite.WALK_SEED, suite.WALK_COUNT))
-
     with enforce_limits(options.limits):
-        count = count_processes(options)
-        finished = ScopeProcesses(jobs, count).run(on_children) if count > 1 else {}
-        results = []
-        for number in range(len(jobs)):
+        finished: dict[int, CheckResult | None] = {}
+        if (count := count_processes(options)) > 1:
+            # The later walks stay in this process, where they start a process for each worker.
+            finished |= ScopeProcesses(jobs[: len(queries) + 1], count).run(on_children)
+        for number, job in enumerate(jobs):
             if number not in finished:
                 finished[number] = run_here(number)
-            results.append(finished[number])
-            if results[-1].verdict != "holds":
-                return summarize_suite(queries, results)
-        combined, failed = summarize_suite(queries, results)
-        if combined.verdict == "holds":  # a required goal can be missing
-            combined, failed = summarize_suite(queries, results, run_walks())
-    peak_memory = max(peak_memory, *(result.peak_memory_bytes for result in results))
-    seconds = combined.seconds if failed else time.monotonic() - started
-    return replace(combined, seconds=seconds, peak_memory_bytes=peak_memory), failed
+            result = finished[number]
+            if job.is_search:
+                results.append(result)
+            elif result:
+                walks = merge_walks(walks, result)
+            if result and ends_suite(result):
+                break
+        combined, failed = summarize_suite(queries, results, walks)
+    if failed:
+        return combined, failed
+    peak_memory = max(peak_memory, *(result.peak_memory_bytes for result in results if result))
+    return replace(combined, seconds=time.monotonic() - started, peak_memory_bytes=peak_memory), None
+
+
+def _list_jobs(
+    queries: Sequence[Query], run: Callable[..., CheckResult]
+) -> list[tuple[suite.SuiteScope, Job]]:
+    """List the early scopes, the first walks, the other scopes, and any other walks."""
+    searches = [
+        (scope, Job(query, check_as_property if scope.refines else run, uses_threads=not scope.refines))
+        for scope, query in zip(suite.SCOPES, queries, strict=True)
+    ]
+    query, split = prepare_walks(queries[0]), min(suite.EARLY_WALK_COUNT, suite.WALK_COUNT)
+    parts = (1, split), (split + 1, suite.WALK_COUNT - split)
+    simulations = (Simulation(suite.WALK_SEED, count, first=first) for first, count in parts if count)
+    early, *late = (
+        (suite.WALKS, Job(query, partial(run, simulation=each), uses_threads=False, is_search=False))
+        for each in simulations
+    )
+    return [*searches[: suite.EARLY_SCOPE_COUNT], early, *searches[suite.EARLY_SCOPE_COUNT :], *late]

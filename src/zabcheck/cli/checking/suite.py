@@ -37,7 +37,7 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
 
 
 def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[CheckResult, Query]:
-    """Run the suite. If a scope does not hold, return its query, and make ``args`` describe a check of it alone."""
+    """Run the suite. If the result is that of one scope, return its query, and make ``args`` describe its check."""
 
     def name_scope(scope: SuiteScope, query: Query) -> None:
         command = ["zabcheck", "refine" if scope.refines else "check", *list_arguments(query)]
