@@ -10,6 +10,7 @@ main process, which has all the memory and reports errors as usual.
 from __future__ import annotations
 
 import gc
+import io
 import multiprocessing
 import signal
 import warnings
@@ -190,13 +191,11 @@ def _prepare_fork(query: Query) -> None:
     import zabcheck.checks.reduction  # noqa: PLC0415 - only the children use it
     import zabcheck.checks.root_cause  # noqa: F401, PLC0415 - as above
     from zabcheck.checker.native_engine.persistence.cache import make_key  # noqa: PLC0415 - as above
-    from zabcheck.checker.native_engine.source_dependencies import find_model_modules  # noqa: PLC0415 - as above
+    from zabcheck.checker.native_engine.persistence.files import ValueUnpickler  # noqa: PLC0415 - as above
 
     make_key()  # hashes the package
     if query.options.cache:
-        find_model_modules(
-            {query.model.scope.__module__}
-        )  # parses the model's sources, as loading tables does
+        ValueUnpickler(io.BytesIO(), query.model)  # parses the model's sources
 
 
 def _work(job: Job, connection: Connection) -> None:

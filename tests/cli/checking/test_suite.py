@@ -15,15 +15,18 @@ from tests.docs.test_commands import PAGES, compare_output, list_commands
 from zabcheck.checker import Options, UsageError
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
 from zabcheck.checker.exploration.problem import Problem, StopSearch
+from zabcheck.checker.exploration.simulation import Simulation
+from zabcheck.checker.native_engine.persistence.cache import TABLES
+from zabcheck.checker.result import Remark, RemarkKind, append_remarks
 from zabcheck.checker.run import run_query
 from zabcheck.checker.walks.walker import Walker
-from zabcheck.checks.suite import list_arguments, prepare_suite
+from zabcheck.checks.suite import list_arguments, prepare_suite, prepare_walks
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.presets import reductions, suite
 from zabcheck.model.zookeeper.presets.suite import WALK_COUNT, SuiteScope
-from zabcheck.model.zookeeper.protocol import leader, reconfiguration
+from zabcheck.model.zookeeper.protocol import election, leader, reconfiguration
 from zabcheck.model.zookeeper.state.messages import Commit
 from zabcheck.model.zookeeper.transitions import replication
 
@@ -35,6 +38,8 @@ SMALL_SCOPES = (
     SuiteScope("two servers", {**COARSE, "servers": 2}, ("CommittedEventually",)),
     SuiteScope("vote by vote", {"servers": 2}),
 )
+UNDECIDED = SuiteScope("no spare epoch", {**COARSE, "servers": 2, "transactions": 0, "epochs": 2})
+(ELECTION,) = (scope for scope in suite.SCOPES[: suite.EARLY_SCOPE_COUNT] if scope.base.name == "fle")
 
 
 @pytest.fixture(autouse=True)
@@ -99,7 +104,8 @@ def test_a_pass_combines_the_evidence_of_all_scopes(zabcheck, golden_output):
     assert ET.parse("r.xml").find(".//failure") is None  # noqa: S314 - our own file
     for name in ("r.md", "r.html"):
         assert "vote by vote: holds" in Path(name).read_text(encoding="utf-8")
-    assert "| ! | NoFalseElection | vacuous" in Path("r.md").read_text(encoding="utf-8")
+    assert "| ! | OwnRound | vacuous" in Path("r.md").read_text(encoding="utf-8")
+    assert (result["properties"]["NoFalseElection"], "NoFalseElection" in outcome.out) == ("holds", False)
     assert "zabcheck check failover --servers 2" in zabcheck("check", "--verbose").out
     assert zabcheck("replay", "r.json").status == 2
 
@@ -191,12 +197,97 @@ def test_a_limit_ends_the_suite_as_inconclusive(zabcheck):
     assert list_verdicts(read_json("r.json")) == ["incomplete", "not checked", "not checked"]
 
 
-def test_a_scope_that_a_bound_leaves_undecided_ends_the_suite(zabcheck, monkeypatch):
-    undecided = SuiteScope("no spare epoch", {**COARSE, "servers": 2, "transactions": 0, "epochs": 2})
-    monkeypatch.setattr(suite, "SCOPES", (undecided, SMALL_SCOPES[1]))
-    assert zabcheck("check", "--json", "r.json").status == 3
+def test_a_scope_that_a_bound_leaves_undecided_makes_the_suite_inconclusive(
+    zabcheck, monkeypatch, golden_output
+):
+    again = replace(UNDECIDED, name="no history", bounds={**UNDECIDED.bounds, "history": 0, "epochs": 1})
+    monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, again, SMALL_SCOPES[1]))
+    outcome = zabcheck("check", "--json", "r.json", "--junit", "r.xml")
+    golden_output(outcome)
     result = read_json("r.json")
-    assert (list_verdicts(result), bool(result["undecided_run"])) == (["incomplete", "not checked"], True)
+    assert (outcome.status, result["verdict"], result["scope"]["epochs"]) == (3, "incomplete", 2)
+    assert (list_verdicts(result), bool(result["undecided_run"])) == (["incomplete"] * 2 + ["holds"], True)
+    assert "2 of the suite's 3 searches" in Path("r.xml").read_text(encoding="utf-8")
+    returned = api.check()
+    assert (returned.verdict, returned.is_clean) == ("incomplete", False)
+
+
+def test_a_violation_wins_over_an_earlier_undecided_scope(zabcheck, monkeypatch):
+    monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, *SMALL_SCOPES[1:]))
+    outcome = zabcheck("check", "--variant", "value-mangled", "--json", "r.json")
+    assert (outcome.status, list_verdicts(read_json("r.json"))) == (
+        1,
+        ["incomplete", "violated", "not checked"],
+    )
+    assert re.findall(r"Scope: +(.*)", outcome.out) == ["two servers (2 of 3 in the standard suite)"]
+
+
+def test_a_limit_ends_the_suite_after_an_undecided_scope(zabcheck, monkeypatch):
+    monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, SMALL_SCOPES[2], SMALL_SCOPES[1]))
+    outcome = zabcheck("check", "--max-states", 600, "--json", "r.json")
+    result = read_json("r.json")
+    assert (outcome.status, list_verdicts(result)) == (3, ["incomplete", "incomplete", "not checked"])
+    assert result["reason"] == "the state limit of 600 was reached"
+    assert re.findall(r"Scope: +(.*)", outcome.out) == ["vote by vote (2 of 3 in the standard suite)"]
+    assert '"no spare epoch"' in outcome.out
+
+
+def test_a_scope_without_an_initial_state_is_skipped_only_after_an_undecided_one(zabcheck, monkeypatch):
+    impossible = SuiteScope("no epoch to serve in", {**COARSE, "servers": 2, "epochs": 1})
+    monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, impossible, SMALL_SCOPES[0]))
+    assert [scope.verdict for scope in api.check().suite] == ["incomplete", "not checked", "holds"]
+    monkeypatch.setattr(suite, "SCOPES", (SMALL_SCOPES[0], impossible))
+    outcome = zabcheck("check")
+    assert (outcome.status, "has no initial state" in outcome.err) == (2, True)
+
+
+def test_an_exception_after_an_undecided_scope_is_an_error(zabcheck, monkeypatch):
+    monkeypatch.setattr(leader, "propose", lambda *_: 1 // 0)
+    monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, SMALL_SCOPES[1]))
+    outcome = zabcheck("check", "--no-cache")
+    assert (outcome.status, "ZeroDivisionError" in outcome.err) == (2, True)
+
+
+def test_votes_that_compare_only_ids_violate_a_property_of_the_election(zabcheck, monkeypatch):
+    monkeypatch.setattr(election, "beats_proposal", lambda me, vote: vote.leader > me.proposal.leader)
+    monkeypatch.setattr(suite, "SCOPES", (ELECTION,))
+    assert zabcheck("check", "--no-cache", "--json", "r.json").status == 1
+    result = read_json("r.json")
+    assert (result["verdict"], result["counterexample"]["property"]) == ("violated", "LeaderUpToDate")
+    assert result["suite"][0]["command"] == "zabcheck check fle --rounds 1 --no-liveness"
+    assert zabcheck("replay", "r.json").status == 1
+
+
+def test_the_election_is_checked_with_the_release_and_the_variants(monkeypatch):
+    monkeypatch.setattr(suite, "SCOPES", (ELECTION,))
+    (query,) = prepare_suite({"release": "3.4.0"}, Options(), "ZOOKEEPER-4643")
+    assert (query.scope.release, query.variants, query.scope.phases) == (
+        "3.4.0",
+        ("ZOOKEEPER-4643",),
+        "election",
+    )
+
+
+@pytest.mark.usefixtures("small_suite")
+def test_a_pass_counts_the_searches_that_check_the_eventual_guarantee(monkeypatch):
+    monkeypatch.setattr(suite, "SCOPES", (SMALL_SCOPES[1], SMALL_SCOPES[0], SMALL_SCOPES[1]))
+    assert api.check().guarantees["CommittedEventually"].startswith("in 2 searches, ")
+
+
+def test_the_stall_is_named_only_if_it_is_exempt():
+    plain, strict = (prepare_suite(None, Options(), v)[0].varied_scope for v in ((), "reconfig-joiner-ahead"))
+    assert "reconfig-joiner-ahead" in suite.describe_model_gaps(plain)
+    page, heading = re.fullmatch(r"[^(]*\((.*)#(.*)\)", suite.describe_model_gaps(strict)).groups()
+    text = (Path(__file__).parents[3] / page).read_text(encoding="utf-8")
+    assert f"\n## {heading.replace('-', ' ').capitalize()}\n" in text
+
+
+def test_the_cache_keeps_the_tables_of_the_suite_during_a_hundred_other_checks(monkeypatch, tmp_path):
+    monkeypatch.setattr("zabcheck.checker.native_engine.persistence.cache.find_directory", lambda: tmp_path)
+    keys = [str(number) for number in range(len(suite.SCOPES) + 100)]
+    for key in keys:
+        TABLES.store(key, b"tables")
+    assert {TABLES.load(key) for key in keys} == {b"tables"}
 
 
 @pytest.mark.usefixtures("small_suite")
@@ -238,7 +329,8 @@ def test_a_bug_that_the_scopes_miss_is_named(zabcheck):
 @pytest.mark.parametrize("variant", ["ZOOKEEPER-4643", "ZOOKEEPER-2172", "no-trunc", "commit-in-any-order"])
 def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
     for plain, varied in zip(*(prepare_suite(None, Options(), v) for v in ((), variant)), strict=True):
-        model, *words = list_arguments(varied)[: -2 * len(varied.variants)]
+        arguments = [word for word in list_arguments(varied) if word != "--no-liveness"]
+        model, *words = arguments[: -2 * len(varied.variants)]
         given = {
             flag[2:].replace("-", "_"): int(value) if value.isdigit() else value
             for flag, value in zip(words[::2], words[1::2], strict=True)
@@ -323,15 +415,41 @@ def test_a_pass_shows_the_walks_as_a_sample(zabcheck):
     assert f"more than {max(2, *result['walks']['drawn']['servers'])} voters" in result["not_covered"][-1]
 
 
+@pytest.mark.usefixtures("small_suite")
+def test_the_walks_before_and_after_the_later_scopes_count_as_one_sample(monkeypatch):
+    for name, value in {"EARLY_SCOPE_COUNT": 1, "EARLY_WALK_COUNT": 3, "WALK_COUNT": 5}.items():
+        monkeypatch.setattr(suite, name, value)
+    order, gap = [], Remark(RemarkKind.NOT_COVERED, "a gap of the first walks")
+
+    def run(query, simulation=None):
+        order.append(simulation)
+        result = run_query(query, simulation=simulation)
+        return append_remarks(result, gap) if simulation and simulation.first == 1 else result
+
+    queries = prepare_suite(None, Options(), ())
+    result, _ = run_suite(queries, run)
+    assert order == [None, Simulation(0, 3), None, None, Simulation(0, 2, first=4)]
+    whole = run_query(prepare_walks(queries[0]), simulation=Simulation(0, 5))
+    assert replace(result.walks, idle={}) == replace(whole.walks, idle={})
+    assert (result.verdict, gap.text in result.not_covered) == ("holds", True)
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
-def test_a_walk_finds_what_the_scopes_miss(zabcheck, monkeypatch):
-    monkeypatch.setattr(suite, "WALK_COUNT", 500)
+@pytest.mark.parametrize(("early_walks", "searched"), [(500, 1), (1, 3)], ids=["early", "late"])
+def test_a_walk_finds_what_the_scopes_miss(zabcheck, monkeypatch, early_walks, searched):
+    for name, value in {"EARLY_SCOPE_COUNT": 1, "EARLY_WALK_COUNT": early_walks, "WALK_COUNT": 500}.items():
+        monkeypatch.setattr(suite, name, value)
     outcome = zabcheck(
         "check", "--variant", "observers-count", "--json", "r.json", "--write-test", "test_it.py"
     )
     result = read_json("r.json")
-    assert (outcome.status, list_verdicts(result)) == (1, ["holds"] * len(SMALL_SCOPES))
+    assert (outcome.status, list_verdicts(result)) == (
+        1,
+        ["holds"] * searched + ["not checked"] * (3 - searched),
+    )
+    assert result["walks"]["count"] == result["walks"]["failed"]
+    assert f"after {searched} of its 3 searches" in outcome.out
     assert (zabcheck("replay", "r.json").status, Path("test_it.py").exists()) == (1, True)
     (line,) = (line for line in outcome.out.splitlines() if line.startswith("  Repeat:"))
     repeated = json.loads(zabcheck(*line.split()[2:], "--json", "-").out)

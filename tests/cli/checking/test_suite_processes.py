@@ -1,5 +1,6 @@
 """The scopes of the suite in parallel processes. Most tests script each scope, and so decide the timing."""
 
+import io
 import json
 import multiprocessing
 import os
@@ -22,6 +23,8 @@ from zabcheck.checker.diagnostics import INTERRUPTED, StopCause, StopReason
 from zabcheck.checker.exploration.early_stop import build_unstarted_result
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
 from zabcheck.checker.exploration.watchdog import poll_deadline
+from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
+from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.result import Progress
 from zabcheck.checks import scope_processes
 from zabcheck.checks.suite import prepare_suite
@@ -48,26 +51,31 @@ def _own_the_process(monkeypatch):
 
 @pytest.fixture
 def run_scripts(monkeypatch):
-    """Run a suite in which each scope is a function of its query. The verdict is the function's, or else ``holds``."""
+    """Run a suite in which each scope is a function of its query. The verdict is the function's, or else ``holds``.
+
+    With ``walks``, that function runs as "w" after the first scope.
+    """
     main = os.getpid()
 
-    def run(*scripts, listener=None, on_error=lambda *_: None, workers=3, limits=None):
+    def run(*scripts, listener=None, on_error=lambda *_: None, workers=3, limits=None, walks=None):
         scopes = [SuiteScope(name, {**SMALL, "transactions": n}) for n, name in enumerate(NAMES)]
         monkeypatch.setattr(suite, "SCOPES", scopes)
+        monkeypatch.setattr(suite, "EARLY_SCOPE_COUNT", 1 if walks else len(NAMES))
+        monkeypatch.setattr(suite, "WALK_COUNT", suite.EARLY_WALK_COUNT)
         monkeypatch.setattr(  # scripted results have no properties to combine
             "zabcheck.checks.suite._combine", lambda _query, results, *_: results[-1]
         )
 
         def check(query, simulation=None):
-            if simulation:
-                return None
-            name = NAMES[query.scope.transactions]
+            result = build_unstarted_result(query, None, StopReason(StopCause.WALKS_FINISHED), 0.0)
+            if simulation and not walks:
+                return result
+            name = "w" if simulation else NAMES[query.scope.transactions]
             with Path("started").open("a", encoding="ascii") as log:
                 log.write(name.upper() if os.getpid() == main else name)
             Path(f"{name}.pid").write_text(str(os.getpid()), encoding="ascii")
-            result = build_unstarted_result(query, None, INTERRUPTED, 0.0)
             try:
-                verdict = scripts[query.scope.transactions](query)
+                verdict = (walks if simulation else scripts[query.scope.transactions])(query)
             except StopSearch as stop:
                 return replace(result, stop_reason=stop.stop_reason)
             return replace(result, verdict=verdict or "holds", stop_reason=None)
@@ -117,6 +125,14 @@ def fail(_query):
     raise UsageError("no such thing", hint="try another")
 
 
+def reach_bound(_query):
+    raise StopSearch(StopReason(StopCause.BOUND, properties=("Recovery",)))
+
+
+def finish_walks(_query):
+    raise StopSearch(StopReason(StopCause.WALKS_FINISHED))
+
+
 def run_until_stopped(query):
     wait_until(lambda: query.options.on_progress(Progress()) or poll_deadline(), "the scope is stopped")
 
@@ -131,6 +147,38 @@ def test_the_first_failing_scope_is_reported_even_if_it_ends_last(run_scripts, l
     result = run_scripts(after("b", hold), after("c", violate), later)
     assert (result.scope["transactions"], list_verdicts(result)) == (1, ["holds", "violated", "not checked"])
     assert read_started() == "abc"
+
+
+def test_the_first_walks_precede_a_later_scope_even_if_they_end_last(run_scripts):
+    result = run_scripts(hold, violate, hold, walks=after("b", violate))
+    assert (result.model, result.verdict) == ("zookeeper", "violated")
+    assert list_verdicts(result) == ["holds", "not checked", "not checked"]
+
+
+def test_an_early_scope_precedes_the_first_walks_even_if_it_ends_last(run_scripts):
+    result = run_scripts(after("w", violate), hold, hold, walks=violate)
+    assert (result.model, list_verdicts(result)) == ("failover", ["violated", "not checked", "not checked"])
+
+
+@pytest.mark.parametrize(("last", "verdict"), [(hold, "holds"), (violate, "violated")])
+def test_an_undecided_scope_and_finished_walks_cancel_nothing_and_run_once(run_scripts, last, verdict):
+    def walk_alone(query):
+        assert query.options.workers == 1
+        finish_walks(query)
+
+    result = run_scripts(reach_bound, hold, last, walks=walk_alone, workers=2)
+    assert (list_verdicts(result), read_started()) == (["incomplete", "holds", verdict], "abcw")
+    assert result.verdict == ("incomplete" if last is hold else "violated")
+
+
+def test_a_process_finds_the_sources_of_the_model_parsed(run_scripts):
+    def load_tables(query):
+        misses = parse_imports.cache_info().misses
+        ValueUnpickler(io.BytesIO(), query.model)
+        return "holds" if parse_imports.cache_info().misses == misses else "violated"
+
+    parse_imports.cache_clear()
+    assert (run_scripts(load_tables, hold, hold).verdict, read_started()) == ("holds", "abc")
 
 
 def test_a_later_scope_that_has_finished_is_shown_as_not_checked(run_scripts):
@@ -298,7 +346,7 @@ def drop_measurements(value):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("variant", [None, "value-mangled", "acknowledged-before-logged"])
+@pytest.mark.parametrize("variant", [None, "value-mangled", "acknowledged-before-logged", "observers-count"])
 def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, variant):
     scopes = (
         SuiteScope("no write", {**SMALL, "servers": 2, "transactions": 0}),
@@ -308,7 +356,11 @@ def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, varia
     monkeypatch.setattr(suite, "SCOPES", scopes)
     monkeypatch.setattr(suite, "REQUIRED_GOALS", ())
     monkeypatch.setattr(suite, "GUARANTEES", {})
-    monkeypatch.setattr(suite, "WALK_COUNT", 2)
+    # Only a walk finds observers-count. The other variants get to the scope that finds them.
+    early_scopes, early_walks = (1, 500) if variant == "observers-count" else (3, 2)
+    monkeypatch.setattr(suite, "EARLY_SCOPE_COUNT", early_scopes)
+    monkeypatch.setattr(suite, "EARLY_WALK_COUNT", early_walks)
+    monkeypatch.setattr(suite, "WALK_COUNT", early_walks + 1)
 
     def run(workers):
         flags = ("--variant", variant) if variant else ()
@@ -319,7 +371,7 @@ def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, varia
     monkeypatch.setattr(  # a result that cannot be sent would be computed again in the main process
         "zabcheck.cli.checking.suite.run_and_explain",
         lambda query, engine, **walks: (
-            (walks or os.getpid() != main) and run_and_explain(query, engine, **walks)
+            (os.getpid() != main or walks["simulation"].first > 1) and run_and_explain(query, engine, **walks)
         ),
     )
     assert run(2) == alone

@@ -65,6 +65,17 @@ def test_the_named_scope_fails(name, tmp_path):
     )
 
 
+def test_votes_that_compare_only_ids_fail_before_the_first_walks(tmp_path):
+    edit = (
+        "elif beats_proposal(me, notification.vote):",
+        "elif notification.vote.leader > me.proposal.leader:",
+    )
+    process = check_mutant(tmp_path, [("protocol/election.py", *edit)])
+    result = json.loads(process.stdout)
+    assert (process.returncode, result["verdict"], result["walks"]) == (1, "violated", None)
+    assert {scope["verdict"] for scope in result["suite"][suite.EARLY_SCOPE_COUNT :]} == {"not checked"}
+
+
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_suite_fails(name, tmp_path):
     process = check_mutant(tmp_path, [(f"protocol/{file}", *edit) for file, *edit in MUTANTS[name]["edits"]])
