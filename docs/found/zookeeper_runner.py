@@ -42,13 +42,15 @@ def run_script(
     *,
     spares: int = 0,
     arguments: Sequence[str] | None = None,
+    parents: Sequence[argparse.ArgumentParser] = (),
 ) -> int:
     """Parse the command line, run ``scenario`` on a new ensemble, print the verdict and return the exit code.
 
-    If ``scenario`` maps names to scenarios, the command line selects one.
+    If ``scenario`` maps names to scenarios, the command line selects one. ``parents`` have the script's own options.
     """
     parser = argparse.ArgumentParser(
         description=description,
+        parents=parents,
         epilog="Exit codes: 0 not reproduced, 1 reproduced, 2 usage or setup error, 3 undecided.",
     )
     if isinstance(scenario, Mapping):

@@ -1,6 +1,6 @@
 """A local Apache ZooKeeper ensemble with fault injection, shared by the reproduction scripts.
 
-Needs Linux, Java and kazoo, and gcc for faults in the transaction log. Does not use zabcheck.
+Needs Linux, Java and kazoo, and gcc for disk faults and partitions. Does not use zabcheck.
 """
 
 from __future__ import annotations
@@ -80,16 +80,18 @@ class ServerExitedError(UndecidedError):
 class Ensemble:
     """Servers 1 to 3 and any ``spares``, on loopback, with their files in ``directory``. Spares enable reconfig.
 
-    Once ``interrupted`` is set, every wait raises `KeyboardInterrupt`.
+    Once ``interrupted`` is set, every wait raises `KeyboardInterrupt`. A change to `classpath` or to `settings`, which
+    has each server's additional lines of ``zoo.cfg``, takes effect when a server starts.
     """
 
     def __init__(
         self, directory: Path, classpath: list[Path], ports: range, spares: int, interrupted: Event
     ) -> None:
-        self._classpath, self._spares, self._interrupted = classpath, spares, interrupted
+        self.classpath, self._spares, self._interrupted = classpath, spares, interrupted
         self._shim = directory / "disk.so"
         self._homes = {sid: directory / f"s{sid}" for sid in range(1, 4 + spares)}
-        self._unused_port = ports[-1]
+        self.settings: dict[int, list[str]] = {sid: [] for sid in self._homes}
+        self.free_ports, self._unused_port = ports[3 * len(self._homes) : -1], ports[-1]
         self._client_ports, self._quorum_ports, self._election_ports = (
             dict(enumerate(ports[n::3], 1)) for n in range(3)
         )
@@ -126,7 +128,7 @@ class Ensemble:
             raise SetupError(
                 "the servers write no log; add logback or log4j and its SLF4J binding to the jars"
             )
-        print(f"ZooKeeper {self._query(sid, 'srvr', r'version: ([^-,]*)')}", flush=True)
+        print(f"ZooKeeper {self.query_version(sid)}", flush=True)
 
     def format_server_line(self, sid: int, *, is_reachable: bool = True) -> str:
         """Return a ``server.N`` line. An unreachable server gets a quorum port on which nothing listens."""
@@ -141,7 +143,7 @@ class Ensemble:
 
     def configure(self, sid: int, lines: Sequence[str]) -> None:
         """Write a server's ``zoo.cfg``. ``lines`` list the members, and may override `SETTINGS`."""
-        lines = [*SETTINGS, *(RECONFIG_SETTINGS if self._spares else ()), *lines, ""]
+        lines = [*SETTINGS, *(RECONFIG_SETTINGS if self._spares else ()), *self.settings[sid], *lines, ""]
         (self._homes[sid] / "zoo.cfg").write_text("\n".join(lines), encoding="ascii")
 
     def start(self, *sids: int, unreachable: int = 0) -> None:
@@ -156,9 +158,10 @@ class Ensemble:
             self._launch(sid)
 
     def _launch(self, sid: int) -> None:
-        classpath = ":".join([".", *map(str, self._classpath)])
+        classpath = ":".join([".", *map(str, self.classpath)])
         command = ["java", *JAVA_OPTIONS, "-cp", classpath, MAIN_CLASS, "zoo.cfg"]
-        preload = {"LD_PRELOAD": str(self._shim)} if self._shim.exists() else {}
+        shim = {"LD_PRELOAD": str(self._shim), "CLIENT_PORT": str(self._client_ports[sid])}
+        preload = shim if self._shim.exists() else {}
         with (self._homes[sid] / "zookeeper.log").open("ab") as log:
             self._processes[sid] = subprocess.Popen(
                 command, cwd=self._homes[sid], stdout=log, stderr=log, env=os.environ | preload
@@ -185,6 +188,10 @@ class Ensemble:
         """Let the writes blocked by `stall_log` complete."""
         (self._homes[sid] / "stall").unlink()
 
+    def stall_snapshots(self, sid: int) -> None:
+        """Block a server's writes to its snapshots, simulating a slow disk or a large tree."""
+        (self._homes[sid] / "stall-snapshot").touch()
+
     def pause_after_truncate(self, sid: int) -> None:
         """Make a server pause as soon as it has truncated its transaction log."""
         (self._homes[sid] / "pause-after-truncate").touch()
@@ -194,10 +201,18 @@ class Ensemble:
         (self._homes[sid] / "pause-before-sync").touch()
 
     def clear_disk_faults(self) -> None:
-        """Undo every `stall_log`, `pause_after_truncate` and `pause_before_sync`."""
+        """Undo every `stall_log`, `stall_snapshots`, `pause_after_truncate` and `pause_before_sync`."""
         for home in self._homes.values():
-            for fault in ("stall", "pause-after-truncate", "pause-before-sync"):
+            for fault in ("stall", "stall-snapshot", "pause-after-truncate", "pause-before-sync"):
                 (home / fault).unlink(missing_ok=True)
+
+    def isolate(self, sid: int) -> None:
+        """Partition a server from the others, but not from its clients. Needs ``disk_faults`` and Java 13."""
+        (self._homes[sid] / "isolated").touch()
+
+    def heal(self, sid: int) -> None:
+        """End the partition of `isolate`. Connections on which it has blocked data are reset."""
+        (self._homes[sid] / "isolated").unlink()
 
     def pause(self, *sids: int) -> None:
         """Suspend servers with SIGSTOP, simulating a long garbage collection."""
@@ -239,6 +254,10 @@ class Ensemble:
     def query_mode(self, sid: int) -> str:
         """Return the mode that ``srvr`` reports, such as ``leader``; empty if the server is not serving."""
         return self._query(sid, "srvr", r"Mode: (\w+)")
+
+    def query_version(self, sid: int) -> str:
+        """Return the release that a serving server runs, such as ``3.9.5``."""
+        return self._query(sid, "srvr", r"version: ([^-,]*)")
 
     def has_logged(self, sid: int, data: bytes) -> bool:
         """Return whether a server's transaction log contains ``data``."""
