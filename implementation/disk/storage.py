@@ -134,6 +134,10 @@ class Storage:
         """Return whether the on-disk log has a record with this zxid."""
         return any(pack_zxid(txn.zxid) == target_zxid for txn in self._log.read(target_zxid - 1))
 
+    def find_record(self, zxid: int) -> int:
+        """Return the zxid of the first log record that is not below ``zxid``, or ``zxid`` if there is none."""
+        return next((pack_zxid(txn.zxid) for txn in self._log.read(zxid - 1)), zxid)
+
     def read_sync_records(self, peer_zxid: int, until_zxid: int) -> tuple[Txn, ...]:
         """Return the `find_sync_records` result for a learner, or nothing if the log is too large or unreadable.
 

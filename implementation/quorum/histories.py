@@ -186,6 +186,11 @@ class FileBackedHistory(WindowedHistory):
         self.wait()
         return unpack_zxid(self.storage.read_snapshot_zxid())
 
+    def find_record(self, zxid: Zxid) -> Zxid:
+        """Return ``zxid``, or that of the next record if the log files lack it, once the writes are complete."""
+        self.wait()
+        return unpack_zxid(self.storage.find_record(pack_zxid(zxid)))
+
     def records_for(self, peer: Zxid, until: Zxid) -> tuple[Txn, ...]:
         """Return the log records that determine how to sync a learner at zxid ``peer``; see `find_sync_records`."""
         return self.storage.read_sync_records(pack_zxid(peer), pack_zxid(until))

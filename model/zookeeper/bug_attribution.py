@@ -13,7 +13,6 @@ from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bounds import describe_bounds
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, WIDER_BOUNDS
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
-from zabcheck.model.zookeeper.catalog.revisions import collect_former_switches
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import Scope, model
 
@@ -158,7 +157,7 @@ def _list_missing_options(scope: Scope, bug: Bug, needs: Mapping[str, Any]) -> l
         del missing["rounds"]
         if scope.election == "fine":
             missing["election"] = "coarse"
-    former = collect_former_switches(scope.revision) | dict(scope.changed)
+    former = scope.former_switches | dict(scope.changed)
     if any(former.get(switch, value) != value for switch, value in bug.switches.items()):
         missing["revision"] = Scope.revision
     return [f"--{name.replace('_', '-')} {needed}" for name, needed in missing.items()]

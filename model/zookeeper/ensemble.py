@@ -54,6 +54,7 @@ class Spent:
     resets: int = 0
     write_failures: int = 0
     late_acks: int | None = optional()
+    snapshots: int | None = optional()
 
 
 @dataclass
@@ -329,6 +330,7 @@ def new_server(scope: Scope, sid: int, disk: Disk | None = None) -> Server:
         committed_log=CommittedLog(log.txns[-scope.window :]),
         role=Role.DOWN if sid in scope.missing or sid not in configuration.sids else Role.LOOKING,
         membership=Membership(configuration, configuration) if scope.reconfigurations else None,
+        running_snapshot=ZERO_ZXID if scope.takes_periodic_snapshots else None,
     )
 
 
@@ -365,7 +367,9 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
         mail={to: {sender: Mailbox() for sender in sids if sender != to} for to in sids},
         last_votes={to: dict.fromkeys(sid for sid in sids if sid != to) for to in sids},
         apart={scope.get_pair_key(one, other): False for one, other in pair(scope)},
-        spent=Spent(late_acks=0 if scope.late_acks else None),
+        spent=Spent(
+            late_acks=0 if scope.late_acks else None, snapshots=0 if scope.takes_periodic_snapshots else None
+        ),
         ghosts=Ghosts(
             established_epoch=epoch,
             initial_history=log,

@@ -84,4 +84,6 @@ def draw_options(random: Random) -> dict[str, int | str]:
         }
         if random.random() < 0.08:
             options |= {"change_by": "restart", "change": pick(SAFE_ROLLING_CHANGES), **ONE_ROLLING_CHANGE}
+    if options["storage"] == "fine":
+        options["snapshots"] = maybe(0.3, 2)
     return options

@@ -140,6 +140,11 @@ class Scope:
         "maximum number of follower connections that break with ACKs that reach the leader later",
         minor=True,
     )
+    snapshots: int = option(
+        0,
+        "maximum number of periodic snapshots that last until their server's role ends, with --storage fine",
+        minor=True,
+    )
     reduced: bool = field(default=True, kw_only=True)
     """Enables reductions that no transition or property can observe. Tests compare with the unreduced search."""
     quorum_system: QuorumVerifier | None = field(default=None, kw_only=True)
@@ -152,8 +157,13 @@ class Scope:
     @cached_property
     def switches(self) -> Switches:
         """The release's switches, with the overrides in ``changed``."""
-        changed: dict[str, Any] = {**collect_former_switches(self.revision), **dict(self.changed)}
+        changed: dict[str, Any] = {**self.former_switches, **dict(self.changed)}
         return replace(RELEASE_SWITCHES[self.release], **changed)
+
+    @property
+    def former_switches(self) -> dict[str, Any]:
+        """The values that this revision has for the switches of later revisions."""
+        return collect_former_switches(self.revision)
 
     @cached_property
     def features(self) -> Features:
@@ -247,6 +257,11 @@ class Scope:
     def tells_files_apart(self) -> bool:
         """Whether snapshots and the txn log are modeled as separate files (``--storage fine``)."""
         return self.storage == "fine"
+
+    @property
+    def takes_periodic_snapshots(self) -> bool:
+        """Whether a server can start a periodic snapshot, which needs a file of its own."""
+        return self.snapshots > 0 and self.tells_files_apart
 
     @property
     def overwrites_snapshots(self) -> bool:

@@ -27,6 +27,7 @@ LATER_TRANSITIONS = (  # than the first records
     "break_with_late_acks",
     "leader_process_late_ack",
     "crash_in_snapshot",
+    "start_slow_snapshot",
 )
 LAST_PATCHES = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 6, "3.9": 5}  # that the first records know
 RELEASES = [f"{line}.{patch}" for line, last in LAST_PATCHES.items() for patch in range(last + 1)]

@@ -244,8 +244,13 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
         for name in ("P1s", "P2"):
             del result["properties"][name], result["property_details"][name]
         del result["disruptions"][-1]["action"], result["property_details"]["AckDurability"]["needs"]
-    # Added by 0.4.0 and 0.5.0.
-    for added in ("break_with_late_acks", "leader_process_late_ack", "crash_in_snapshot"):
+    # Added since 0.4.0.
+    for added in (
+        "break_with_late_acks",
+        "leader_process_late_ack",
+        "crash_in_snapshot",
+        "start_slow_snapshot",
+    ):
         current["coverage"]["transitions"]["never"].remove(added)
     assert select_stored(current, stored) == stored
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
@@ -257,6 +262,7 @@ def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, pa
     status, current, stored = validate_archive(path)
     assert json.loads(Path("unpacked/recording/zabcheck-archive.json").read_bytes())["format_version"] == 1
     assert (status, stored["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
+    current["coverage"]["transitions"]["never"].remove("start_slow_snapshot")  # added by 0.6.0
     if release == "50ce8322":
         current["coverage"]["transitions"]["never"].remove("crash_in_snapshot")  # added by 0.5.0
         # Since 0.5.0, two disks that agree on the end of epoch 1 are evidence of P2 too.

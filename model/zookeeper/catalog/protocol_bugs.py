@@ -403,6 +403,55 @@ PROTOCOL_BUGS = (
         source="ZooKeeperServer.loadData, ZKDatabase.truncateLog; ZOOKEEPER-1558",
     ),
     Bug(
+        name="snapshot-during-shutdown",
+        title="a periodic snapshot saves uncommitted writes",
+        # In 3.9.0 to 3.9.3, a snapshot and the shutdown hold the same lock.
+        affects="3.4.12-3.4.14, 3.5.4-3.8.6, since 3.9.4",
+        harm=Harm.FAILED_WRITE_RETURNS,
+        trigger="A server loses its quorum or its leader while it saves a periodic snapshot. It has logged a write "
+        "that the others discard, and rejoins before their next write.",
+        sign='"Shutting down" between "Snapshotting" and "Snapshot taken", and later "Truncating log". Only this '
+        "server returns the write.",
+        sentence="The shutdown applies uncommitted transactions to the tree that the snapshot thread is saving, and a "
+        "later TRUNC reloads them from that snapshot.",
+        switches={"awaits_snapshot": False},
+        needs={
+            "storage": "fine",
+            "snapshots": 1,
+            "crashes": 0,
+            "partitions": 1,
+            "grain": "coarse",
+            "discovery": "coarse",
+        },
+        caught_by=("P2",),
+        source="ZooKeeperServer.shutdown, SyncRequestProcessor.run",
+        reproduced_on=("3.8.7", "3.9.5", "3.9.6"),
+    ),
+    Bug(
+        name="trunc-after-snap",
+        title="TRUNC keeps a record if the log lacks its zxid",
+        affects="since 3.4.0",
+        harm=Harm.FAILED_WRITE_RETURNS,
+        trigger="Only one server logs the first write after a SNAP, which it or the next leader received. It rejoins "
+        "after the others have discarded that write, and before their next write.",
+        sign='"Truncating log" to a zxid that is not in the transaction log. Only this server returns the write.',
+        sentence="TRUNC cuts the log after the first record that is not below its zxid, so a log that lacks this zxid "
+        "keeps one discarded record.",
+        switches={"truncs_missing_zxid": False},
+        needs={
+            "storage": "fine",
+            "start": "divergent",
+            "history": 2,
+            "window": 1,
+            "epochs": 3,
+            "grain": "coarse",
+            "discovery": "coarse",
+        },
+        caught_by=("P2",),
+        source="FileTxnLog.truncate",
+        reproduced_on=("3.8.7", "3.9.5", "3.9.6"),
+    ),
+    Bug(
         name="overwritten-snapshot",
         title="a new leader overwrites its only snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",

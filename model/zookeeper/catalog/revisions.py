@@ -36,6 +36,8 @@ class Features:
     checks_promoted_observers: bool = False
     # The invariants on delivery have coverage goals.
     has_delivery_goals: bool = False
+    # P2 reads the tree of a server that has joined, and not only its disk. Its coverage goal needs a truncation.
+    observes_discarding: bool = False
 
 
 @dataclass(frozen=True)
@@ -74,7 +76,10 @@ REVISIONS = {
             "exempts_joiner_ahead": False,
         },
     ),
-    5: Revision(features=("has_delivery_goals",)),
+    5: Revision(
+        features=("has_delivery_goals", "observes_discarding"),
+        former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
+    ),
 }
 LATEST_REVISION = max(REVISIONS)
 FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}

@@ -244,6 +244,13 @@ class Switches:
     # This changes the liveness properties, and not the protocol.
     exempts_joiner_ahead: bool = True
 
+    # Discarded proposals in files
+
+    # With --storage fine, TRUNC removes every record above its zxid. If the log lacks that zxid, releases keep one.
+    truncs_missing_zxid: bool = True
+    # With --snapshots, a shutdown waits for the periodic snapshot before it applies logged transactions to the tree.
+    awaits_snapshot: bool = True
+
 
 def format_switch_value(value: Any) -> str:
     """Format a switch value as it appears on the command line, such as ``yes`` or ``stopped-after``."""

@@ -44,12 +44,7 @@ class RecordedZxid(Zxid):
 
 @dataclass(frozen=True)
 class RecordedFiles(Files):
-    """The files of an Apache server, whose log may lack the zxid of a TRUNC, as after a SNAP."""
-
-    def truncate(self, zxid: Zxid, *, snapshots: bool) -> Files:
-        """Cut the log after the first record that is not below ``zxid`` (``FileTxnLog.truncate``)."""
-        later = () if self.records.has(zxid) else self.records.after(zxid)
-        return super().truncate(later[0].zxid if later else zxid, snapshots=snapshots)
+    """The files of an Apache server. They behave like any others, but checkpoints store this class name."""
 
 
 class StoppedServer(NamedTuple):
@@ -92,6 +87,7 @@ class RestartScope(Scope):
     epochs: int = _derived(1)
     window: int = _derived(Scope.window)
     counter: int = _derived(Scope.counter)
+    snapshots: int = _derived(0)
     reconfigurations: int = _derived(0)
     spares: int = _derived(0)
     change: str = _derived(Scope.change)
@@ -121,6 +117,13 @@ class RestartScope(Scope):
         """The ids of the servers that stay down."""
         starting = {server.sid for server in self.stopped}
         return tuple(sid for sid in self.sids if sid not in starting)
+
+    @property
+    def former_switches(self) -> dict[str, Any]:
+        """All but the rule of TRUNC, which a restart takes from the release in every revision."""
+        return {
+            name: value for name, value in super().former_switches.items() if name != "truncs_missing_zxid"
+        }
 
     @property
     def overwrites_snapshots(self) -> bool:

@@ -18,6 +18,8 @@ from zabcheck.model.zookeeper.state.messages import Ack, Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from zabcheck.model.broadcast_properties import Txns, Verdict
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
@@ -27,6 +29,12 @@ if TYPE_CHECKING:
 def list_committed_before(state: State, epoch: int) -> Txns:
     """Return the committed transactions of epochs before ``epoch``, sorted by zxid."""
     return filter_before_epoch(sorted(state.ghosts.committed.value), epoch)
+
+
+def list_discarded(state: State, txns: Iterable[Txn]) -> Txns:
+    """Return those of ``txns`` that precede the latest epoch, and are not in its initial history."""
+    ghosts = state.ghosts
+    return find_missing(filter_before_epoch(txns, ghosts.established_epoch), ghosts.initial_history)
 
 
 @model.invariant(name="P1s", exercised_by="OldProposalCommitted")
@@ -47,12 +55,14 @@ def p2(state: State, server: int) -> Verdict:
 
     Until such an epoch is established, the proposal's leader may be re-elected and legally commit it.
     """
-    me, ghosts = state.servers[server], state.ghosts
-    epoch = ghosts.established_epoch
+    me, epoch = state.servers[server], state.ghosts.established_epoch
     joined = me.current_epoch >= epoch and not (me.steps or me.phase is Phase.SYNCHRONIZATION)
-    kept = me.disk.log if joined else get_delivered(me)
+    if joined and (kept := list_discarded(state, me.disk.log)):
+        return broadcast_properties.check_p2(server, epoch, kept, joined=True)
+    if joined and not state.scope.features.observes_discarding:
+        return True
     return broadcast_properties.check_p2(
-        server, epoch, find_missing(filter_before_epoch(kept, epoch), ghosts.initial_history), joined=joined
+        server, epoch, list_discarded(state, get_delivered(me)), joined=False
     )
 
 

@@ -6,10 +6,11 @@ from typing import TYPE_CHECKING
 
 from zabcheck.model.delivery_goals import add_delivery_goals
 from zabcheck.model.zookeeper.catalog.revisions import FIRST_REVISION_BY_FEATURE
+from zabcheck.model.zookeeper.properties.durability import list_discarded
 from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, ordered_voters, server, voter
 from zabcheck.model.zookeeper.state.messages import Role
-from zabcheck.model.zookeeper.state.server import Phase, Stage
+from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
@@ -134,13 +135,19 @@ def apply_before_own_log(state: State, follower: int) -> bool:
 
 @model.goal(name="OrphanDiscarded", over=voter, needs=NEEDS_ALL_PHASES, reached_with=LEADER_CHANGE_BOUNDS)
 def orphan_discarded(state: State, server: int) -> bool:
-    """Return whether a follower serves in an epoch that started without some earlier proposal."""
+    """Return whether a server has truncated its log below a proposal that the latest epoch started without.
+
+    A server that was in that epoch before can also truncate an outstanding proposal, so it does not count. Up to
+    revision 4, any follower in that epoch counts, even if no log ever had the proposal.
+    """
     me, ghosts = state.servers[server], state.ghosts
-    if not is_serving_as(me, Role.FOLLOWING) or me.current_epoch != ghosts.established_epoch:
-        return False
-    initial_history = ghosts.initial_history
-    return any(
-        txn.zxid.epoch < me.current_epoch and txn not in initial_history for txn in ghosts.proposed.value
+    if not state.scope.features.observes_discarding:
+        is_follower = is_serving_as(me, Role.FOLLOWING) and me.current_epoch == ghosts.established_epoch
+        return is_follower and bool(list_discarded(state, ghosts.proposed.value))
+    return (
+        me.sync_mode is SyncMode.TRUNC
+        and me.current_epoch < me.promised_epoch == ghosts.established_epoch
+        and any(txn.zxid > me.disk.zxid for txn in list_discarded(state, ghosts.proposed.value))
     )
 
 

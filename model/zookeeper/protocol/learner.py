@@ -126,8 +126,9 @@ def on_trunc(me: Server, leader: int, packet: Trunc, out: Outbox) -> None:
         lambda: f"server {me.sid} receives TRUNC {packet.zxid}, which is not in its log",
     )
     me.sync_mode = SyncMode.TRUNC
+    last = packet.zxid if me.scope.switches.truncs_missing_zxid else me.disk.find_record(packet.zxid)
     # A leader that reads the reported zxid sends no TRUNC below it, but the reference server also follows Apache's.
-    me.disk.truncate(packet.zxid, snapshots=get_reported_snapshot(me) is not None)
+    me.disk.truncate(last, snapshots=get_reported_snapshot(me) is not None)
     log = me.disk.log
     me.tree.value = Stored(log, packet.zxid)
     me.committed_log.value = log.txns[me.disk.value.base :][-me.scope.window :]

@@ -142,6 +142,7 @@ def shut_down(me: Server) -> None:
     else:
         fast_forward(me)
         flush_to_disk(me, queued)
+    finish_snapshot(me)
     if not switches.retains_database:
         load_database(me)
 
@@ -161,8 +162,27 @@ def discard_partial_sync(me: Server) -> None:
         load_database(me)
 
 
+def start_snapshot(me: Server) -> None:
+    """Start a periodic snapshot, as the log thread does after an append (``SyncRequestProcessor.run``).
+
+    The file is named after the last applied transaction, but can contain any that is applied before it is complete.
+    """
+    require(me.phase is Phase.BROADCAST and me.running_snapshot == ZERO_ZXID)
+    require(ZERO_ZXID < me.tree.zxid < me.disk.zxid)
+    me.running_snapshot = me.tree.zxid
+
+
+def finish_snapshot(me: Server) -> None:
+    """Complete the periodic snapshot, if one is running, with the current tree."""
+    if (name := me.running_snapshot) not in (None, ZERO_ZXID):
+        me.disk.take_snapshot(Stored(me.tree.log, name))
+        me.running_snapshot = ZERO_ZXID
+
+
 def fast_forward(me: Server) -> None:
     """Apply the logged transactions that are newer than the tree (``ZKDatabase.fastForwardDataBase``)."""
+    if me.scope.switches.awaits_snapshot:
+        finish_snapshot(me)
     if me.scope.switches.fast_forwards:
         for txn in me.disk.records_after(me.tree.zxid):
             apply_txn(me, txn)
@@ -183,6 +203,8 @@ def crash(me: Server) -> None:
     me.to_log.clear()
     me.orphans = ()
     me.unwritten_epoch = None
+    if me.running_snapshot is not None:
+        me.running_snapshot = ZERO_ZXID
     me.deaf = False
     me.round = 0
     me.tree.value = Stored()

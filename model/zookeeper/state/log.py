@@ -209,6 +209,12 @@ def _records_after(stored: Stored, zxid: Zxid) -> tuple[Txn, ...]:
     return (stored.files.records if stored.files else stored.log).after(zxid)
 
 
+def _find_record(stored: Stored, zxid: Zxid) -> Zxid:
+    records = stored.files.records if stored.files else EMPTY_LOG
+    later = () if records.has(zxid) else records.after(zxid)
+    return later[0].zxid if later else zxid
+
+
 def _has(stored: Stored, zxid: Zxid) -> bool:
     """Return whether the disk or tree contains a transaction with ``zxid``."""
     return stored.log.has(zxid)
@@ -238,6 +244,10 @@ class History(Cell[Stored]):
     def records_after(self, zxid: Zxid) -> tuple[Txn, ...]:
         """Return the txn log's records from the first one above ``zxid``. The snapshot is not read."""
         return self.view(_records_after, zxid)
+
+    def find_record(self, zxid: Zxid) -> Zxid:
+        """Return ``zxid``, or that of the next record if the txn log lacks it (``FileTxnIterator``)."""
+        return self.view(_find_record, zxid)
 
     def get_snapshot_zxid(self) -> Zxid:
         """Return the zxid of the newest snapshot; `ZERO_ZXID` unless ``--storage fine``."""

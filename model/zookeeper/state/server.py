@@ -164,6 +164,7 @@ class Server:
     outstanding: Proposals = field(default_factory=Proposals)
 
     membership: Membership | None = optional()
+    running_snapshot: Zxid | None = optional()  # the zxid in the name of a periodic snapshot, or `ZERO_ZXID`
 
     @property
     def configuration(self) -> Configuration:

@@ -57,10 +57,14 @@ class Files:
         return replace(self, snapshot=snapshot, snapshot_zxid=zxid, older=tuple(older))
 
     def restore(self) -> Stored:
-        """Load the snapshot and replay all later records, committed or not (``FileTxnSnapLog.restore``)."""
+        """Load the snapshot and replay all later records, committed or not (``FileTxnSnapLog.restore``).
+
+        A snapshot can contain transactions above its name. One that is also replayed takes effect only once.
+        """
         newer = self.records.after(self.snapshot_zxid)
-        log = self.snapshot.extend(newer)
-        return Stored(log, find_highest_zxid(newer, self.snapshot_zxid), self.snapshot.length, self)
+        unlogged = tuple(txn for txn in self.snapshot.after(self.snapshot_zxid) if txn not in newer)
+        base = self.snapshot.up_to(self.snapshot_zxid).extend(unlogged)
+        return Stored(base.extend(newer), find_highest_zxid(newer, self.snapshot_zxid), base.length, self)
 
     def __str__(self) -> str:
         return f"log {self.records}, snapshot {self.snapshot} at {self.snapshot_zxid}"

@@ -49,7 +49,7 @@ class ServerCopy:
             me.last_committed,
         )
         self.stored, self.packets_committed = me.disk.value, me.packets_committed.value
-        self.outstanding = me.outstanding.value
+        self.outstanding, self.running_snapshot = me.outstanding.value, me.running_snapshot
         self.stages = {peer: handler.stage for peer, handler in me.handlers.items()}
         self.links = {peer: state.links[peer][sid].value for peer in me.handlers}
 
@@ -114,6 +114,14 @@ class Effect:
             yield self._describe_newleader_ack(late)
         if late:
             yield f"writes {self.name(*late)} to disk"
+        if after.running_snapshot != before.running_snapshot and (files := after.stored.files):
+            applied = subtract(after.tree, before.tree)
+            word = "with" if any(map(files.snapshot.has, applied)) else "without"
+            yield (
+                f"completes its snapshot {word} {self.name(*applied)}"
+                if applied
+                else "completes its snapshot"
+            )
         if acknowledged:
             yield f"acknowledges {self.name(*acknowledged)}{self.describe_missing_write(*acknowledged)}"
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker import narrate, require
 from zabcheck.checker.dsl.primitives import narrate_change
@@ -81,6 +81,16 @@ def crash_in_snapshot(state: State, leader: int, supporters: tuple[int, ...]) ->
         return f"server {leader} loses {format_zxids(lost)} with that snapshot" if lost else ""
 
     narrate_change(lambda: me.disk.log.txns, me.disk.damage_newest_snapshot, describe_loss)
+
+
+@model.transition(over=lambda scope: server(scope) if scope.takes_periodic_snapshots else (), fault=True)
+def start_slow_snapshot(state: State, server: int) -> None:
+    """A server starts a periodic snapshot that is still running when its role ends."""
+    me, spent = state.servers[server], cast("int", state.spent.snapshots)
+    require(spent < state.scope.snapshots)
+    threads.start_snapshot(me)
+    narrate(lambda: f"server {server} starts a slow periodic snapshot at {me.tree.zxid}")
+    state.spent.snapshots = spent + 1
 
 
 def _record_leader_crash(state: State, leader: int, record: CrashRecord) -> None:

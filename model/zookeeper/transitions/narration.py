@@ -54,7 +54,9 @@ def describe_packet(effect: Effect, sender: int, packet: Packet) -> str:
             contents = _list_synced(effect.state.links[me.sid][sender].value)
             return effect.describe(f"receives {_describe_sync(packet, contents)} from server {sender}")
         case Trunc(zxid):
-            return effect.describe(f"receives TRUNC {zxid}", _describe_drop(effect))
+            kept = [txn.zxid for txn in me.disk.records if txn.zxid > zxid]
+            keeps = f"keeps {effect.name(*kept)} in its log" if kept else ""
+            return effect.describe(f"receives TRUNC {zxid}", _describe_drop(effect), keeps)
         case Snap():
             return effect.describe(f"loads {_describe_sync(packet, ())} into memory", _describe_drop(effect))
         case NewLeader(epoch) if me.steps:

@@ -46,6 +46,7 @@ class FineStorageHistory(FileBackedHistory):
     """On-disk history for scopes that model snapshots and logs separately. Log queries use the model's state."""
 
     get_snapshot_zxid = History.get_snapshot_zxid
+    find_record = History.find_record
     records_for = History.records_for
     has_logged_all = History.has_logged_all
 

@@ -193,6 +193,9 @@ def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
             observers=1,
             election="fine",
             start="divergent",
+            history=2,
+            partitions=1,
+            snapshots=1,
         )
         == ""
     )
