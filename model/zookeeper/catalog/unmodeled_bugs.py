@@ -72,6 +72,44 @@ UNMODELED = (
     FAILS_ON_ACL,
     BREAKS_ACL,
     UnmodeledBug(
+        name="power-loss",
+        title="some changes to files are never synced",
+        affects="since 3.4.0",
+        harm=Harm.WRITE_LOST,
+        trigger="A server loses power within about 30 s of a restart, a TRUNC or a new epoch. It can then lack an "
+        "acknowledged write, or have a discarded one.",
+        sentence="A server syncs no log record that it finds at startup, no truncation, no snapshot except that of a "
+        "SNAP, and no directory.",
+        source="FileTxnLog, FileSnap, AtomicFileOutputStream",
+        reproduced_on=("3.8.0", "3.9.5"),
+        upstream_status="partly ZOOKEEPER-2310",
+        reason="every write of the model is durable at once",
+    ),
+    UnmodeledBug(
+        name="read-only-serves-discarded",
+        title="a read-only server serves uncommitted writes",
+        affects="since 3.4.0",
+        harm=Harm.FAILED_WRITE_RETURNS,
+        trigger="With readonlymode.enabled, a server loses its quorum after it has logged a write that the others "
+        "discard. Its clients can read that write until it rejoins.",
+        sentence="A LOOKING server has applied its whole log to the tree that read-only mode serves.",
+        source="ReadOnlyZooKeeperServer",
+        reproduced_on=("3.9.5",),
+        reason="in the model, a LOOKING server delivers nothing",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-5088",
+        title="an observer of a follower misses a commit",
+        affects="since 3.6.0",
+        harm=Harm.SERVERS_DIVERGE,
+        trigger="With observerMasterPort, a follower joins while a write is outstanding. Its observers never receive "
+        "that write.",
+        sentence="A follower does not pass on the proposals that it received before it started its ObserverMaster.",
+        source="Follower.followLeader",
+        reproduced_on=("3.9.5",),
+        reason="the model's observers connect only to the leader",
+    ),
+    UnmodeledBug(
         name="ZOOKEEPER-4409",
         title="a closed socket kills a follower's log thread",
         affects="3.7.0-3.8.6, 3.9.0-3.9.2",
