@@ -78,7 +78,9 @@ def test_votes_that_compare_only_ids_fail_before_the_first_walks(tmp_path):
 
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_suite_fails(name, tmp_path):
-    process = check_mutant(tmp_path, [(f"protocol/{file}", *edit) for file, *edit in MUTANTS[name]["edits"]])
+    edits = [(f"protocol/{file}", *edit) for file, *edit in MUTANTS[name]["edits"]]
+    first_scope = list_arguments(prepare_suite(None, Options(), ())[0])
+    process = check_mutant(tmp_path, edits, *first_scope * (MUTANTS[name]["status"] == 3))
     assert process.returncode == MUTANTS[name]["status"]
     match process.returncode:
         case 1:
