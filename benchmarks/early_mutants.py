@@ -42,8 +42,11 @@ def read_edits() -> dict[str, list[Edit]]:
 
 def check_early_part() -> tuple[str, str]:
     """Return the outcome of the suite without its later scopes and walks, and an explanation."""
-    suite.SCOPES, suite.WALK_COUNT = suite.SCOPES[: suite.EARLY_SCOPE_COUNT], suite.EARLY_WALK_COUNT
-    suite.REQUIRED_GOALS = ()  # type: ignore[assignment]  # a later scope may reach them
+    vars(suite).update(
+        SCOPES=suite.SCOPES[: suite.EARLY_SCOPE_COUNT],
+        WALK_COUNT=suite.EARLY_WALK_COUNT,
+        REQUIRED_GOALS=(),  # a later scope may reach them
+    )
     options = zabcheck.Options(limits=zabcheck.Limits(states=MAX_STATES), workers=1, cache=False)
     try:
         result = zabcheck.check(options=options)

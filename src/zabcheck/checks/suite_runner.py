@@ -37,7 +37,8 @@ def run_suite(
     parameters as ``simulation``.
     """
     started, options, peak_memory = time.monotonic(), queries[0].options, 0
-    scopes, jobs = zip(*_list_jobs(queries, run), strict=True)
+    parts = _list_jobs(queries, run)
+    scopes, jobs = [scope for scope, _ in parts], [job for _, job in parts]
     results: list[CheckResult | None] = []
     walks: CheckResult | None = None
 
