@@ -436,20 +436,30 @@ def test_the_walks_before_and_after_the_later_scopes_count_as_one_sample(monkeyp
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
-@pytest.mark.parametrize(("early_walks", "searched"), [(500, 1), (1, 3)], ids=["early", "late"])
-def test_a_walk_finds_what_the_scopes_miss(zabcheck, monkeypatch, early_walks, searched):
-    for name, value in {"EARLY_SCOPE_COUNT": 1, "EARLY_WALK_COUNT": early_walks, "WALK_COUNT": 500}.items():
+def test_a_violation_in_the_later_walks_counts_the_first_ones(monkeypatch):
+    for name, value in {"EARLY_SCOPE_COUNT": 1, "EARLY_WALK_COUNT": 2, "WALK_COUNT": 500}.items():
+        monkeypatch.setattr(suite, name, value)
+    faulty = prepare_walks(prepare_suite(None, Options(), "observers-count")[0])
+
+    def run(query, simulation=None):
+        return run_query(faulty if simulation and simulation.first > 1 else query, simulation=simulation)
+
+    result, _ = run_suite(prepare_suite(None, Options(), ()), run)
+    assert (result.verdict, [scope.verdict for scope in result.suite]) == ("violated", ["holds"] * 3)
+    assert result.walks.count == result.walks.failed > 2
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("small_suite")
+def test_a_walk_finds_what_the_scopes_miss(zabcheck, monkeypatch):
+    for name, value in {"EARLY_SCOPE_COUNT": 1, "WALK_COUNT": 500}.items():
         monkeypatch.setattr(suite, name, value)
     outcome = zabcheck(
         "check", "--variant", "observers-count", "--json", "r.json", "--write-test", "test_it.py"
     )
     result = read_json("r.json")
-    assert (outcome.status, list_verdicts(result)) == (
-        1,
-        ["holds"] * searched + ["not checked"] * (3 - searched),
-    )
-    assert result["walks"]["count"] == result["walks"]["failed"]
-    assert f"after {searched} of its 3 searches" in outcome.out
+    assert (outcome.status, list_verdicts(result)) == (1, ["holds", "not checked", "not checked"])
+    assert "after 1 of its 3 searches" in outcome.out
     assert (zabcheck("replay", "r.json").status, Path("test_it.py").exists()) == (1, True)
     (line,) = (line for line in outcome.out.splitlines() if line.startswith("  Repeat:"))
     repeated = json.loads(zabcheck(*line.split()[2:], "--json", "-").out)
