@@ -270,6 +270,13 @@ typedef struct {
     u64 key, home; /* in the write cache */
 } PendingOp;
 
+/* The leaves that one state reaches in the tree of one transition, in the order of the options. */
+typedef struct {
+    size_t first; /* in Worker.leaves */
+    u32 count;
+    bool complete; /* false if the state also reaches an unknown edge */
+} Branches;
+
 /* The cursors of a batch of states, grouped by state. */
 typedef struct {
     TreeCursor *first, *end;
@@ -314,6 +321,8 @@ typedef struct Worker {
     u32 stabilizer_sizes[BATCH_SIZE]; /* per prefetched state: the number of permutations that fix it */
     u32 *current;                     /* the state being evaluated; its mask omits known disabled transitions */
     CursorBatch transition_cursors, predicate_cursors;
+    Buffer leaves;              /* of Leaf; backs all Branches */
+    Branches *choice_branches;  /* by transition cursor; set only for the cursors that are at a choice */
     EvalCacheEntry *eval_cache; /* 2^eval_cache_bits entries */
     u32 eval_cache_bits;
     PendingOp *pending_ops;
@@ -330,10 +339,7 @@ typedef struct Worker {
     PropertyHit *hits; /* by predicate, followed by one per row of the failed-assertions block */
     u32 *hit_rows, hit_capacity;
     u64 batch_position; /* the parent position of the first state of the expanding batch */
-    u64 parent;         /* parent, branch and instance make up the ParentLink of the successor being built */
-    u32 branch, instance;
-    bool all_known; /* result of for_each_leaf: false if there was a miss */
-    u32 leaf_count; /* result of count_leaves */
+    u64 parent;         /* the parent position of the current state */
     /* If set, replaces advance_pipeline. Successors then carry their parents and instances. */
     void (*consume_successors)(struct Worker *worker);
     void *context; /* for use by consume_successors */
@@ -433,6 +439,10 @@ typedef struct Core {
 static inline u64 *mask_of(const Core *core, u32 *rows) { return (u64 *)(void *)rows - core->mask_words; }
 /* Returns the place in which the worker builds its next successor. */
 static inline u32 *successor_rows(const Worker *worker) { return worker->filling->rows[worker->filling->count]; }
+/* Returns the leaf of one branch. The address is valid until more branches are collected. */
+static inline const Leaf *branch_leaf(const Worker *worker, Branches branches, u32 index) {
+    return (const Leaf *)(void *)worker->leaves.items + branches.first + index;
+}
 
 /* memory.c */
 _Noreturn void exit_out_of_memory(size_t bytes);
@@ -557,9 +567,7 @@ void worker_open(Core *core, Worker *worker);
 void worker_close(Core *core, Worker *worker);
 void worker_flush(Worker *worker);
 void worker_load(Worker *worker, const u32 *rows);
-typedef void (*LeafCallback)(Worker *worker, const Leaf *leaf);
-void for_each_leaf(Worker *worker, TreeRef ref, LeafCallback on_leaf);
-void count_leaves(Worker *worker, TreeRef ref);
+Branches find_branches(Worker *worker, u32 instance);
 bool build_successor(Worker *worker, const Leaf *leaf);
 void load_initial_state(Worker *worker, const u32 *rows);
 void add_initial_state(Worker *worker, const u32 *rows, u64 initial_index);

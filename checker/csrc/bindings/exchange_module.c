@@ -47,12 +47,15 @@ PyObject *Core_receive_message(CoreObject *self, PyObject *args) {
     return PyLong_FromLong(core->out_of_memory ? STOP_MEMORY : core->workers[0].misses.count ? STOP_MISSES : STOP_NONE);
 }
 
-/* Leaf callback: appends the row ids of the current state and of its successor to the buffer in Worker.context. */
-static void record_step(Worker *worker, const Leaf *leaf) {
-    if (!build_successor(worker, leaf)) return;
+/* Appends to `ends` the row ids of both ends of each known step that a transition has in the current state. */
+static void record_steps(Worker *worker, u32 instance, Buffer *ends) {
     size_t size = worker->core->block_count * sizeof(u32);
-    memcpy(buffer_push(worker->core, worker->context, size), worker->current, size);
-    memcpy(buffer_push(worker->core, worker->context, size), successor_rows(worker), size);
+    Branches branches = find_branches(worker, instance);
+    for (u32 i = 0; i < branches.count; i++) {
+        if (!build_successor(worker, branch_leaf(worker, branches, i))) continue;
+        memcpy(buffer_push(worker->core, ends, size), worker->current, size);
+        memcpy(buffer_push(worker->core, ends, size), successor_rows(worker), size);
+    }
 }
 
 /* Returns the row ids of both ends of the known steps from about `limit` evenly spaced states of the current level. */
@@ -62,16 +65,15 @@ PyObject *Core_sample_steps(CoreObject *self, PyObject *args) {
     if (!PyArg_ParseTuple(args, "I", &limit) || !check_searching(core)) return NULL;
     Worker *worker = &core->workers[0];
     Buffer ends = {0};
-    worker->exclusive = true, worker->context = &ends, worker->current = worker->expanding->rows[0];
+    worker->exclusive = true, worker->current = worker->expanding->rows[0];
     u64 interval = core->current_level_size / (limit + (u64)1) + 1;
     for (const FrontierChunk *chunk = core->current_chunks; chunk; chunk = chunk->next)
         for (u64 i = 0; i < chunk->count && ends.count < (u64)2 * MAX_STEPS_PER_STATE * limit; i += interval) {
             chunk_read_state(core, chunk, (u32)i, worker->current);
-            for (u32 t = 0; t < core->transition_count; t++) for_each_leaf(worker, core->trees[t].root, record_step);
+            for (u32 t = 0; t < core->transition_count; t++) record_steps(worker, t, &ends);
         }
     PyObject *bytes =
         PyBytes_FromStringAndSize((char *)ends.items, (Py_ssize_t)(ends.count * core->block_count * sizeof(u32)));
-    worker->context = NULL;
     core_free(core, ends.items, ends.capacity);
     return bytes;
 }

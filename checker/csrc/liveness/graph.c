@@ -158,7 +158,7 @@ const Miss *graph_next_miss(Graph *graph) {
     for (; core->pending_index < core->pending_misses.count; core->pending_index++) {
         const Miss *miss = (const Miss *)(void *)(core->pending_misses.items + core->pending_index * miss_size(core));
         worker_load(worker, miss->rows);
-        if (miss->kind == MISS_TRANSITION && !probe_instance(worker, core->trees[miss->instance].root)) return miss;
+        if (miss->kind == MISS_TRANSITION && !probe_branches(worker, find_branches(worker, miss->instance))) return miss;
         if (miss->kind != MISS_PREDICATE) continue;
         TreeRef value = evaluate_predicate(worker, miss->instance);
         if (value == REF_UNKNOWN) return miss;

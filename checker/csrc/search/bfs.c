@@ -150,7 +150,7 @@ static bool retry_miss(Core *core, const Miss *miss) {
     worker_load(worker, miss->rows);
     if (miss->kind == MISS_TRANSITION) {
         worker->parent = miss->parent;
-        return fire_instance(worker, miss->instance, descend(worker, core->trees[miss->instance].root));
+        return fire_branches(worker, miss->instance, find_branches(worker, miss->instance));
     }
     TreeRef value = evaluate_predicate(worker, miss->instance);
     if (value != REF_UNKNOWN) record_predicate_result(worker, miss->instance, value, miss->rows);
@@ -162,20 +162,16 @@ static bool retry_miss(Core *core, const Miss *miss) {
 u32 find_unknown_transition(Core *core, const u32 *rows) {
     Worker *worker = &core->workers[0];
     worker_load(worker, rows);
-    for (u32 t = 0; t < core->transition_count; t++) {
-        count_leaves(worker, core->trees[t].root);
-        if (!worker->all_known) return t;
-    }
+    for (u32 t = 0; t < core->transition_count; t++)
+        if (!find_branches(worker, t).complete) return t;
     return NO_ID;
 }
 
 static bool is_terminal(Core *core, const u32 *rows) {
     Worker *worker = &core->workers[0];
     worker_load(worker, rows);
-    for (u32 t = 0; t < core->transition_count; t++) {
-        count_leaves(worker, core->trees[t].root);
-        if (worker->leaf_count) return false;
-    }
+    for (u32 t = 0; t < core->transition_count; t++)
+        if (find_branches(worker, t).count) return false;
     return true;
 }
 

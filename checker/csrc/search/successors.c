@@ -46,67 +46,55 @@ bool build_successor(Worker *worker, const Leaf *leaf) {
     return true;
 }
 
-/* Calls `on_leaf` for each leaf that the current state reaches from `ref`, following every option of a choice.
- * Clears Worker.all_known at an unknown edge. */
-void for_each_leaf(Worker *worker, TreeRef ref, LeafCallback on_leaf) {
+/* Appends to Worker.leaves each leaf that the current state reaches from `ref`, following every option of a choice.
+ * Returns false if it meets an unknown edge. */
+static bool append_leaves(Worker *worker, TreeRef ref) {
+    Core *core = worker->core;
     ref = descend(worker, ref);
     if (ref & REF_CHOICE) {
-        const Node *node = &worker->core->nodes[ref & REF_INDEX];
-        for (u32 i = 0; i < node->slot; i++) for_each_leaf(worker, node_follow(node, i), on_leaf);
-    } else if (ref & REF_LEAF) {
-        on_leaf(worker, &worker->core->leaves[ref & REF_INDEX]);
-    } else if (ref == REF_UNKNOWN) {
-        worker->all_known = false;
+        const Node *node = &core->nodes[ref & REF_INDEX];
+        bool complete = true;
+        for (u32 i = 0; i < node->slot; i++) complete &= append_leaves(worker, node_follow(node, i));
+        return complete;
     }
+    if (ref & REF_LEAF) *(Leaf *)buffer_push(core, &worker->leaves, sizeof(Leaf)) = core->leaves[ref & REF_INDEX];
+    return ref != REF_UNKNOWN;
 }
 
-static void count_leaf(Worker *worker, const Leaf *leaf) {
-    (void)leaf;
-    worker->leaf_count++;
+/* Returns the branches that the current state reaches from `ref`. Those collected earlier stay valid. */
+static Branches collect_branches(Worker *worker, TreeRef ref) {
+    size_t first = worker->leaves.count;
+    bool complete = append_leaves(worker, ref);
+    return (Branches){first, (u32)(worker->leaves.count - first), complete};
 }
 
-/* Leaf callback: tests that the successor can be built, without emitting it. */
-static void probe_leaf(Worker *worker, const Leaf *leaf) {
-    if (!build_successor(worker, leaf)) worker->all_known = false;
+/* Returns the branches of a transition in the current state. Those collected earlier become invalid. */
+Branches find_branches(Worker *worker, u32 instance) {
+    worker->leaves.count = 0;
+    return collect_branches(worker, worker->core->trees[instance].root);
 }
 
-/* Counts the leaves that the current state reaches from `ref`; sets Worker.leaf_count and Worker.all_known. */
-void count_leaves(Worker *worker, TreeRef ref) {
-    worker->leaf_count = 0;
-    worker->all_known = true;
-    for_each_leaf(worker, ref, count_leaf);
-}
-
-/* Returns whether all successors that the current state has from `ref` can be built. */
-bool probe_instance(Worker *worker, TreeRef ref) {
-    worker->all_known = true;
-    for_each_leaf(worker, ref, probe_leaf);
-    return worker->all_known;
-}
-
-/* Leaf callback: builds, counts and emits the successor. */
-static void fire_leaf(Worker *worker, const Leaf *leaf) {
-    if (!build_successor(worker, leaf)) {
-        worker->all_known = false;
-        return;
-    }
-    worker->fired[worker->instance]++;
-    worker->generated++;
-    worker->filling->parent_links[worker->filling->count] =
-        (ParentLink){worker->parent, worker->instance, worker->branch++};
-    if (worker->core->edge_log) log_edge(worker);
-    emit_successors(worker, 1);
+/* Returns whether the branches are complete and all of their successors can be built. Emits nothing. */
+bool probe_branches(Worker *worker, Branches branches) {
+    bool known = branches.complete;
+    for (u32 i = 0; i < branches.count; i++) known &= build_successor(worker, branch_leaf(worker, branches, i));
+    return known;
 }
 
 /* Emits all successors of the current state under one instance. On a miss, emits none and returns false, so that the
  * retry does not count a step twice. */
-bool fire_instance(Worker *worker, u32 instance, TreeRef ref) {
-    worker->instance = instance;
-    worker->branch = 0;
-    worker->all_known = true;
-    if (ref & REF_CHOICE && !probe_instance(worker, ref)) return false; /* test every branch before emitting any */
-    for_each_leaf(worker, ref, fire_leaf);
-    return worker->all_known;
+bool fire_branches(Worker *worker, u32 instance, Branches branches) {
+    if (!probe_branches(worker, branches)) return false;
+    for (u32 i = 0; i < branches.count; i++) {
+        /* This cannot miss after the probe, which also leaves a single successor in place. */
+        if (branches.count > 1) build_successor(worker, branch_leaf(worker, branches, i));
+        worker->fired[instance]++;
+        worker->generated++;
+        worker->filling->parent_links[worker->filling->count] = (ParentLink){worker->parent, instance, i};
+        if (worker->core->edge_log) log_edge(worker);
+        emit_successors(worker, 1);
+    }
+    return true;
 }
 
 /* Makes a state of the expanding batch the current state and returns its index in the batch. */
@@ -118,7 +106,8 @@ static u32 select_state(Worker *worker, u32 *rows) {
 }
 
 /* Handles the choices and unknown results among all cursors of the current state; `cursor` is any one of them.
- * Records misses, adds the number of branches to `successors` and returns the first cursor of the next state. */
+ * Records misses, keeps the branches of each choice for firing and adds their number to `successors`. Returns the
+ * first cursor of the next state. */
 static TreeCursor *examine_state(Worker *worker, TreeCursor *cursor, u64 *successors) {
     const CursorBatch *cursors = &worker->transition_cursors;
     const u32 *rows = worker->current;
@@ -126,9 +115,10 @@ static TreeCursor *examine_state(Worker *worker, TreeCursor *cursor, u64 *succes
     while (cursor > cursors->first && cursor[-1].rows == rows) cursor--;
     for (; cursor < cursors->end && cursor->rows == rows; cursor++) {
         if (cursor->ref & REF_CHOICE) {
-            count_leaves(worker, cursor->ref);
-            *successors += worker->leaf_count;
-            if (!worker->leaf_count) cursor->ref = worker->all_known ? REF_FALSE : REF_UNKNOWN;
+            Branches branches = collect_branches(worker, cursor->ref);
+            worker->choice_branches[cursor - cursors->first] = branches;
+            *successors += branches.count;
+            if (!branches.count) cursor->ref = branches.complete ? REF_FALSE : REF_UNKNOWN;
         }
         if (cursor->ref == REF_UNKNOWN) record_miss(worker, MISS_TRANSITION, cursor->instance, rows);
         unknown |= cursor->ref == REF_UNKNOWN;
@@ -144,6 +134,7 @@ static TreeCursor **select_enabled(Worker *worker, u64 *successors) {
     const CursorBatch *cursors = &worker->transition_cursors;
     const Core *core = worker->core;
     TreeCursor **enabled = cursors->selected;
+    worker->leaves.count = 0;
     for (TreeCursor *cursor = cursors->first, *examined = cursor, *end = cursors->end; cursor < end; cursor++) {
         if (UNLIKELY(cursor->ref == REF_UNKNOWN || cursor->ref & REF_CHOICE) && cursor >= examined) {
             u32 index = select_state(worker, cursor->rows);
@@ -246,9 +237,13 @@ static void fire_enabled(Worker *worker, TreeCursor **next, TreeCursor **end) {
         if (next > run_start && fire_leaves(worker, run_start, (u32)(next - run_start))) continue;
         if (next == run_start) next++;
         for (; run_start < next; run_start++) {
-            select_state(worker, (*run_start)->rows);
-            if (!fire_instance(worker, (*run_start)->instance, (*run_start)->ref))
-                record_miss(worker, MISS_TRANSITION, (*run_start)->instance, (*run_start)->rows);
+            const TreeCursor *cursor = *run_start;
+            select_state(worker, cursor->rows);
+            Branches branches = cursor->ref & REF_CHOICE
+                                    ? worker->choice_branches[cursor - worker->transition_cursors.first]
+                                    : collect_branches(worker, cursor->ref);
+            if (!fire_branches(worker, cursor->instance, branches))
+                record_miss(worker, MISS_TRANSITION, cursor->instance, cursor->rows);
         }
     }
 }

@@ -26,7 +26,9 @@ void worker_open(Core *core, Worker *worker) {
     worker->keys = alloc_isolated(BATCH_SIZE * max_key_words(core), sizeof(u64));
     eval_cache_resize(worker);
     worker->pending_ops = alloc_isolated(BATCH_SIZE * core->block_count + OP_UNROLL, sizeof(PendingOp));
-    cursors_open(&worker->transition_cursors, (size_t)BATCH_WORK_LIMIT + core->transition_count);
+    size_t max_cursors = (size_t)BATCH_WORK_LIMIT + core->transition_count;
+    cursors_open(&worker->transition_cursors, max_cursors);
+    worker->choice_branches = alloc_isolated(max_cursors, sizeof(Branches));
     cursors_open(&worker->predicate_cursors, (size_t)BATCH_WORK_LIMIT + core->predicate_count);
     worker->outboxes = alloc_isolated(core->rank_count, sizeof(Buffer));
     if (core->rank_count > 1) worker->queued_states = alloc_isolated(1 << QUEUED_STATE_BITS, sizeof(QueuedState));
@@ -39,10 +41,11 @@ void worker_close(Core *core, Worker *worker) {
     if (worker->eval_cache) core_free(core, worker->eval_cache, sizeof(EvalCacheEntry) << worker->eval_cache_bits);
     core_free(core, worker->hits, worker->hit_capacity * sizeof(PropertyHit));
     core_free(core, worker->hit_rows, (size_t)worker->hit_capacity * core->block_count * sizeof(u32));
+    core_free(core, worker->leaves.items, worker->leaves.capacity);
     core_free(core, worker->misses.items, worker->misses.capacity);
     for (u32 r = 0; worker->outboxes && r < core->rank_count; r++)
         core_free(core, worker->outboxes[r].items, worker->outboxes[r].capacity);
-    free(worker->outboxes), free(worker->queued_states);
+    free(worker->outboxes), free(worker->queued_states), free(worker->choice_branches);
     *worker = (Worker){0};
 }
 

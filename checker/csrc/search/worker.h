@@ -52,9 +52,9 @@ void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
 
 /* successors.c */
 void generate_successors(Worker *worker);
-bool probe_instance(Worker *worker, TreeRef ref);
+bool probe_branches(Worker *worker, Branches branches);
 u32 expand_batch(Worker *worker, const FrontierChunk *chunk, u32 from, u32 count);
-bool fire_instance(Worker *worker, u32 instance, TreeRef ref);
+bool fire_branches(Worker *worker, u32 instance, Branches branches);
 
 /* deduplicate.c */
 void advance_pipeline(Worker *worker);

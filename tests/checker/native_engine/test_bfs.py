@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import comb
 from typing import TYPE_CHECKING, Any
 
@@ -22,12 +23,10 @@ from tests.checker.agreement import (
 )
 from tests.checker.sampling import run_examples
 from tests.strategies import Program, Scope, build, programs
-from zabcheck.checker import Limits
+from zabcheck.checker import Limits, Model, choose, require
 
 if TYPE_CHECKING:
     from pathlib import Path
-
-    from zabcheck.checker import Model
 
 pytestmark = needs_core
 
@@ -88,6 +87,38 @@ def test_masks_span_several_words() -> None:
     result = agree(protocols.switches, protocols.Scope(n), configurations=((1, "fingerprint"), (2, "exact")))
     assert result.states_by_depth == (1, n, comb(n, 2))
     assert fired(result) == {"switch_on": n + n * (n - 1), "switch_off": n + n * (n - 1)}
+
+
+@dataclass
+class Point:
+    x: int = 0
+    y: int = 0
+    moves: int = 0
+
+
+@pytest.mark.slow
+def test_choices_of_one_batch_keep_their_own_branches() -> None:
+    """Each state has two choices of its own width. One also has more branches than a batch may fire."""
+    n = 70
+    model: Model[Any] = Model("jumps", "two moves on a square", protocols.Scope)
+    model.initial(lambda _: Point())
+
+    @model.transition()
+    def jump(s: Point) -> None:
+        require(s.moves < 2 and s.x == 0 and s.y == 0)
+        s.x, s.y, s.moves = choose(range(n)), choose(range(n)), s.moves + 1
+
+    @model.transition(over=lambda _: ("x", "y"))
+    def slide(s: Point, axis: str) -> None:
+        require(s.moves == 1)
+        distance = choose(range(getattr(s, axis) % 5))
+        require(distance % 2 == 1)
+        setattr(s, axis, getattr(s, axis) - distance)
+        s.moves = 3
+
+    result = agree(model, protocols.Scope(n), configurations=((1, "fingerprint"), (2, "exact")))
+    assert result.states_by_depth[1] == n * n > 16 * 256  # a smaller level is expanded by one worker
+    assert fired(result) == {"jump": 2 * n * n, "slide": 2 * n * sum(i % 5 // 2 for i in range(n))}
 
 
 @pytest.mark.parametrize("variant", [None, "endless"])
