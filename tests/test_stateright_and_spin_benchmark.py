@@ -1,0 +1,75 @@
+"""``benchmarks/against_stateright_and_spin.py`` compares only searches that pass with equal state counts."""
+
+import importlib
+import shutil
+from pathlib import Path
+
+import pytest
+
+from tests.checker.agreement import TWO_PHASE_COUNTS
+
+DONE = 'Done. states=1146, unique=288, depth=11, sec=0\nDiscovered "commit agreement" example Path[10]:\n'
+
+needs_spin = pytest.mark.skipif(not shutil.which("spin"), reason="SPIN is not installed")
+
+
+@pytest.fixture
+def script(monkeypatch):
+    monkeypatch.syspath_prepend(Path(__file__).parents[1] / "benchmarks")
+    return importlib.import_module("against_stateright_and_spin")
+
+
+def prepare_with_example(script, folder, output, status=0):
+    """Return the tools for three resource managers, with a `2pc` that prints ``output``."""
+    example = folder / "2pc"
+    example.write_text(f"#!/bin/sh\n[ \"$*\" = 'check 3' ] && echo '{output}'\nexit {status}\n")
+    example.chmod(0o755)
+    return script.prepare_tools(script.make_commit_case(3), folder, None, folder)
+
+
+def test_ratio_is_the_median_of_the_ratios_of_alternating_runs(script):
+    seconds = iter([1, 8, 2, 2, 4, 12])
+    tools = dict.fromkeys(("zabcheck", "SPIN"), lambda: script.Run(1000, next(seconds), 5 << 20))
+    assert script.compare("case", tools, 3).splitlines() == [
+        "case: 1,000 states",
+        "  zabcheck: 2.00 s, 5 MiB",
+        "  SPIN: 8.00 s, 5 MiB, ratio 3.00 (1.00 to 8.00)",
+    ]
+
+
+@pytest.mark.slow
+def test_state_counts_must_be_equal(script, tmp_path):
+    assert "  Stateright, depth-first: " in script.compare(
+        "case", prepare_with_example(script, tmp_path, DONE), 1
+    )
+    with pytest.raises(SystemExit, match="depth-first finds 287 states, and zabcheck 288"):
+        script.compare("case", prepare_with_example(script, tmp_path, DONE.replace("288", "287")), 1)
+
+
+@pytest.mark.parametrize(
+    ("output", "status"),
+    [
+        (DONE, 1),
+        (DONE.replace("Done", "Checking"), 0),
+        (DONE + 'Discovered "consistent" counterexample Path[4]:', 0),
+    ],
+    ids=["failed", "unfinished", "violated"],
+)
+def test_stateright_must_pass(script, tmp_path, output, status):
+    with pytest.raises(SystemExit, match="did not pass"):
+        prepare_with_example(script, tmp_path, output, status)["Stateright, depth-first"]()
+
+
+def test_missing_example_is_named(script, tmp_path):
+    with pytest.raises(SystemExit, match="paxos is not a program"):
+        script.prepare_tools(script.CASES["paxos-2"], tmp_path, None, tmp_path)
+
+
+@needs_spin
+@pytest.mark.slow
+def test_promela_has_the_published_states_and_checks_the_invariant(script, tmp_path):
+    case = script.make_commit_case(3)
+    assert script.prepare_tools(case, None, "spin", tmp_path)["SPIN"]().states == TWO_PHASE_COUNTS[3]
+    hasty = case._replace(promela=case.promela.replace("prepared == 7", "prepared != 0"))
+    with pytest.raises(SystemExit, match="assertion violated"):
+        script.prepare_tools(hasty, None, "spin", tmp_path)["SPIN"]()
