@@ -12,6 +12,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -172,6 +173,12 @@ class Ensemble:
         self._processes[sid].terminate()
         self._processes[sid].wait(WAIT_TIMEOUT)
         del self._processes[sid]
+
+    def move_files_aside(self, sid: int) -> None:
+        """Move a server's snapshots, logs and epoch files out of its dataDir, leaving ``version-2`` empty."""
+        files = self._homes[sid] / "data/version-2"
+        files.rename(tempfile.mkdtemp(prefix="moved-", dir=self._homes[sid]))
+        files.mkdir()
 
     def close(self) -> None:
         """Kill all servers and stop all clients."""
@@ -334,6 +341,13 @@ class Ensemble:
         """Wait until the servers serve clients."""
         names = " and ".join(f"server {sid}" for sid in sids)
         self.wait_until(lambda: all(map(self.query_mode, sids)), f"{names} to serve")
+
+    def await_leader(self) -> int:
+        """Wait until a server serves as the leader, and return the lowest such id."""
+        leader: int = self.wait_until(
+            lambda: next((sid for sid in self._homes if self.query_mode(sid) == "leader"), 0), "a leader"
+        )
+        return leader
 
     def await_not_serving(self, sid: int) -> None:
         """Wait until a server has lost its leader or its quorum."""

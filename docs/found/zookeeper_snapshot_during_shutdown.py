@@ -49,7 +49,7 @@ def run_scenario(ensemble: Ensemble, *, overlaps: bool) -> Verdict:
     ensemble.clear_disk_faults()
     ensemble.await_message(3, "Snapshot taken", offset)
 
-    ensemble.wait_until(lambda: "leader" in map(ensemble.query_mode, (1, 2)), "a new leader")
+    ensemble.await_leader()
     ensemble.heal(3)
     ensemble.await_serving(1, 2, 3)
     return judge(ensemble.find_holders(PATH), is_logged=ensemble.has_logged(3, DATA))

@@ -10,6 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from zookeeper_runner import Outcome, Verdict, run_script
+from zookeeper_servers import UndecidedError
 
 if TYPE_CHECKING:
     from zookeeper_servers import Ensemble
@@ -28,15 +29,17 @@ def run_scenario(ensemble: Ensemble, *, restarts: bool) -> Verdict:
     ensemble.await_not_serving(3)
 
     # Server 1 syncs its log on NEWLEADER, so it pauses before it can receive UPTODATE.
+    offset = len(ensemble.read_server_log(1))
     ensemble.pause_before_sync(1)
     ensemble.start(1)
     ensemble.wait_until(lambda: ensemble.is_paused(1), "server 1 to log the DIFF")
     ensemble.kill(3)
     ensemble.disconnect_clients()
     ensemble.clear_disk_faults()
-    offset = len(ensemble.read_server_log(1))
     ensemble.resume(1)
-    ensemble.await_message(1, "New election", offset)
+    ensemble.await_message(1, "(?s)received NEWLEADER.*New election", offset)
+    if "received UPTODATE" in ensemble.read_server_log(1)[offset:]:
+        raise UndecidedError("server 1 received UPTODATE before it synced its log, as older releases can")
     if restarts:
         ensemble.restart(1)
 

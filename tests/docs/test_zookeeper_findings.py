@@ -162,6 +162,21 @@ def test_sigterm_stops_the_servers(host):
         ("power_loss", {"holders": [3], "expected": ()}, REPRODUCED),
         ("power_loss", {"holders": [1, 2, 3], "expected": (1, 2, 3)}, NOT_REPRODUCED),
         ("power_loss", {"holders": [], "expected": ()}, NOT_REPRODUCED),
+        ("snapshot_during_shutdown", {"holders": [3], "is_logged": False}, REPRODUCED),
+        ("snapshot_during_shutdown", {"holders": [], "is_logged": False}, NOT_REPRODUCED),
+        ("snapshot_during_shutdown", {"holders": [3], "is_logged": True}, UNDECIDED),
+        ("snapshot_during_shutdown", {"holders": [1, 2, 3], "is_logged": False}, UNDECIDED),
+        ("trunc_after_snap", {"holders": [1], "is_logged": True}, REPRODUCED),
+        ("trunc_after_snap", {"holders": [], "is_logged": False}, NOT_REPRODUCED),
+        ("trunc_after_snap", {"holders": [1], "is_logged": False}, UNDECIDED),
+        ("trunc_after_snap", {"holders": [1, 2, 3], "is_logged": True}, UNDECIDED),
+        ("unapplied_diff", {"holders": [3]}, REPRODUCED),
+        ("unapplied_diff", {"holders": [1, 2, 3]}, NOT_REPRODUCED),
+        ("admin_restore", {"holders": {"/old": [1, 2, 3], "/t": [3]}}, REPRODUCED),
+        ("admin_restore", {"holders": {"/old": [1, 2, 3], "/t": [1, 2, 3]}}, NOT_REPRODUCED),
+        ("torn_multi", {"first": [1, 2, 3], "second": [2, 3]}, REPRODUCED),
+        ("torn_multi", {"first": [1, 2, 3], "second": [1, 2, 3]}, NOT_REPRODUCED),
+        ("torn_multi", {"first": [], "second": []}, UNDECIDED),
     ],
 )
 def test_observations_decide_the_exit_code(load, host, script, observed, expected):
@@ -180,6 +195,20 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
         ("returned_write", "server 3: get /t -> never committed", 1),
         ("overwritten_snapshot", "get /t -> NoNode", 3),
         ("reconfig_stalls sole-voter", "started server 2: a write succeeded", 1),
+        ("snapshot_during_shutdown bug --jars 3.9.6", "server 3: get /a/b/t -> never committed", 1),
+        ("snapshot_during_shutdown control --jars 3.9.6", "not reproduced", 1),
+        ("trunc_after_snap bug --jars 3.9.6", "server 1: get /t -> never committed", 1),
+        ("trunc_after_snap control --jars 3.9.6", "not reproduced", 1),
+        ("unapplied_diff bug --jars 3.8.6", "get /t -> NoNode", 3),
+        ("unapplied_diff control --jars 3.8.6", "not reproduced", 1),
+        ("unapplied_diff bug --jars 3.9.6", "not reproduced", 1),
+        ("admin_restore bug --jars 3.9.6", "-> NoNode", 6),
+        ("admin_restore control --jars 3.9.6", "not reproduced: every server has both", 1),
+        ("admin_restore recovery --jars 3.9.6", "not reproduced: every server has both", 1),
+        ("torn_multi rollback --jars 3.9.6", "get /second -> NoNode", 3),
+        ("torn_multi mixed --jars 3.9.6", "get /second -> NoNode", 1),
+        ("torn_multi control --jars 3.9.6", "not reproduced", 1),
+        ("torn_multi resync --jars 3.9.6", "not reproduced", 1),
         pytest.param(
             "power_loss unsynced-record",
             "get /t -> NoNode",
@@ -191,6 +220,10 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
     ],
 )
 def test_a_script_reproduces_its_bug(script, evidence, count):
+    """A script's control and the advice of its page do not reproduce it."""
+    script, _, release = script.partition(" --jars ")
+    if release:
+        script += f" --jars {shlex.quote(str(require_build(release)))}"
     assert_script_prints(script, evidence, count)
 
 
@@ -207,5 +240,5 @@ def assert_script_prints(script, evidence, count):
     name, *scenario = shlex.split(script)
     command = [sys.executable, FOUND / f"zookeeper_{name}.py", *scenario, "--port", str(free_ports(13)[0])]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
-    expected = NOT_REPRODUCED if evidence == "not reproduced" else REPRODUCED
+    expected = NOT_REPRODUCED if evidence.startswith("not reproduced") else REPRODUCED
     assert (result.returncode, result.stdout.count(evidence)) == (expected, count), result
