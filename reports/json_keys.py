@@ -225,6 +225,7 @@ REPLICA_COMPARISON: Keys = (
     *(JsonKey("diverged", attribute="is_diverged"), _ZXID, JsonKey("compared", REPLICA, "replicas")),
     *(JsonKey("skipped", ("server", "reason")), "odd_servers", "incomplete_servers", "difference_count"),
     JsonKey("differences", ("path", "missing_on", "groups", "fields")),
+    "known_bug",
     *(JsonKey("digest_mismatches", ("server", _ZXID, "source", "expected", "actual")), "unfinished"),
 )
 INCIDENT: Keys = (

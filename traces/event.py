@@ -198,6 +198,8 @@ class Loaded(Base, tag="loaded"):
     digest: int | None = None
     skipped: int = 0
     """The least number of transactions after the snapshot that the replay lacked."""
+    snapshot: Hex | None = None
+    """The zxid in the name of the snapshot that was loaded."""
 
 
 class Looking(Base, tag="looking"):
@@ -424,7 +426,10 @@ class Alarm(Base, tag="alarm"):
     ]
     text: str | None = None
     zxid: Hex | None = None
-    """For a digest mismatch: the transaction after which the digests differed. For a snapshot: that in its name."""
+    """For a digest mismatch: the transaction after which the digests differed. For a snapshot: that in its name.
+
+    For a failed replay: the end of the snapshot, which the log does not reach.
+    """
     is_resolved: bool = False
     """For a digest mismatch: true if the line was logged because the digests matched again."""
     is_in_recovery: bool = False

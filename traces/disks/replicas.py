@@ -451,6 +451,7 @@ class _Comparator:
             # A digest is a sum of CRC-32 values.
             had_more_than_leader=inherited is not None and inherited.actual - inherited.expected >= 1 << 32,
             had_mismatch=rebuilt.has_failed_txn,
+            discarded_zxid=None if rebuilt.snapshot_end in history else Hex(rebuilt.snapshot_end),
             verified_snapshot=Hex(rebuilt.snapshot_start)
             if rebuilt.has_matched_txn and not rebuilt.mismatch
             else None,

@@ -148,7 +148,7 @@ def test_detects_snapshot_that_survives_trunc() -> None:
     """ZOOKEEPER-1549, detected from one server's log."""
     story = legal()
     story.add("s2/log", SyncReceived, mode="trunc", zxid=ONE + 1)
-    story.add("s2/log", Loaded, zxid=ONE + 2)
+    story.add("s2/log", Loaded, zxid=ONE + 2, snapshot=ONE + 2)
     (finding,) = (f for f in story.outcome().findings if f.property == "P2")
     assert (finding.known_bug, finding.zxid, finding.minimal) == ("ZOOKEEPER-1549", ONE + 2, True)
     story.find("s2/log", Loaded, -1)["zxid"] = ONE + 1

@@ -450,7 +450,7 @@ def test_violates_accepts_former_property_name() -> None:
 def test_reports_server_that_reloads_more_than_trunc_allows() -> None:
     story = legal()
     story.add("s2/log", SyncReceived, mode="trunc", zxid=ONE + 1)
-    story.add("s2/log", Loaded, zxid=ONE + 2)
+    story.add("s2/log", Loaded, zxid=ONE + 2, snapshot=ONE + 2)
     (finding,) = (finding for finding in story.outcome().findings if finding.property == "P2")
     assert finding.detail == TruncIgnored(server=2, trunc_zxid=ONE + 1, loaded_zxid=ONE + 2)
     assert finding.known_bug == "ZOOKEEPER-1549"

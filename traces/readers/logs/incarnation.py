@@ -45,7 +45,7 @@ class Incarnation:
     is_standalone: bool = False
     is_read_only: bool = False
     # During a load: the zxid in the name of the snapshot, and the number of transactions replayed on it.
-    snapshot_zxid: int | None = None
+    snapshot_zxid: Hex | None = None
     replayed: int | None = None
     last_error: LogLine | None = None
     digest_report_time: float | None = None

@@ -243,7 +243,7 @@ LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
     ("ZooKeeperCriticalThread", "Severe unrecoverable error, from thread : SyncThread:1", Alarm,
      {"what": "log thread died"}),
     ("FileTxnSnapLog", ("Highest txn zxid 0x10000000f is not covering the snapshot digest zxid 0x100000011, which "
-     "might lead to inconsistent state"), Alarm, {"what": "replay failed"}),
+     "might lead to inconsistent state"), Alarm, {"what": "replay failed", "zxid": 0x100000011}),
     ("DataTree", "First digest mismatch on txn: 216173866868080640,50,4294967482,1795561288120,2", Alarm, MISMATCH),
     ("RateLogger", "Message:Digests are not matching. Value is Zxid. Value:4294967482", MessageKind.DIGEST_MISMATCH,
      {"is_summary": False, "zxid": Hex(0x1000000BA)}),
