@@ -186,3 +186,12 @@ def test_the_json_report_has_the_bug_of_a_divergence(recordings, tmp_path):
     report = tmp_path / "report.json"
     assert main(["validate", str(recordings / "background-snapshot"), "--json", str(report)]) == 1
     assert json.loads(report.read_text())["replicas"]["known_bug"] == IN_EARLIER_SNAPSHOT
+
+
+@pytest.mark.parametrize(
+    ("name", "bug"), [("trunc-after-snap", IN_LOG), ("returned-write", IN_LATER_SNAPSHOT)]
+)
+def test_a_redacted_event_file_names_the_same_bug(name, bug, copy_without, tmp_path):
+    events = tmp_path / "events.jsonl"
+    assert main(["trace", str(copy_without(name, DISKS)), "-o", str(events), "--redact"]) == 0
+    assert list_named_bugs(validate(events)) == [bug]
