@@ -425,7 +425,7 @@ PROTOCOL_BUGS = (
         },
         caught_by=("P2",),
         source="ZooKeeperServer.shutdown, SyncRequestProcessor.run",
-        reproduced_on=("3.8.7", "3.9.5", "3.9.6"),
+        reproduced_on=("3.8.0", "3.8.7", "3.9.5", "3.9.6"),
     ),
     Bug(
         name="trunc-after-snap",
@@ -449,7 +449,7 @@ PROTOCOL_BUGS = (
         },
         caught_by=("P2",),
         source="FileTxnLog.truncate",
-        reproduced_on=("3.8.7", "3.9.5", "3.9.6"),
+        reproduced_on=("3.8.0", "3.8.7", "3.9.5", "3.9.6"),
     ),
     Bug(
         name="overwritten-snapshot",
