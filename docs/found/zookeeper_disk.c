@@ -1,8 +1,9 @@
 /* An LD_PRELOAD shim that injects faults into a server's I/O. Files in the server's working directory enable them:
    "stall" blocks writes to the transaction log, "pause-after-truncate" stops the process once it has truncated the
-   log, and "pause-before-sync" stops it before it syncs the log. "stall-snapshot" blocks writes to snapshots.
-   "stall-output" blocks the leader's message that it is synchronizing a learner, and the file "output-stalled"
-   reports that. "isolated" blocks all data to and from the other servers. */
+   log, and "pause-before-sync" stops it before it syncs the log. "stall-snapshot" blocks writes to snapshots, and
+   "stall-epoch" those of currentEpoch. "stall-output" blocks the leader's message that it is synchronizing a learner,
+   and the file "output-stalled" reports that. "isolated" blocks all data to and from the other servers. The next
+   LearnerHandler that reads FOLLOWERINFO renames "hold-handler" to "handler-held", and waits while that file exists. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -12,10 +13,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #define LOG "/version-2/log."
 #define SNAPSHOT "/version-2/snapshot."
+#define EPOCH "/version-2/currentEpoch"
+#define FOLLOWERINFO "\0\0\0\x0b" /* the packet type, as a big-endian int */
 
 static int has_fault(int fd, const char *file, const char *fault) {
     char link[40], path[4096] = "";
@@ -38,17 +42,29 @@ static int await_reset(int fd) {
     return 1;
 }
 
+/* The rename ensures that only one thread is held. */
+static void hold_handler(const void *data, ssize_t size) {
+    char thread[16] = "";
+    if (size < 4 || memcmp(data, FOLLOWERINFO, 4) != 0 || prctl(PR_GET_NAME, thread) != 0 ||
+        !strstr(thread, "LearnerHandler") || rename("hold-handler", "handler-held") != 0)
+        return;
+    while (access("handler-held", F_OK) == 0)
+        usleep(20000);
+}
+
 /* Java uses read and write for these connections since version 13. */
 ssize_t read(int fd, void *data, size_t size) {
     ssize_t (*real_read)(int, void *, size_t) = dlsym(RTLD_NEXT, "read");
     ssize_t result = real_read(fd, data, size);
+    hold_handler(data, result);
     return result >= 0 && await_reset(fd) ? -1 : result;
 }
 
 ssize_t write(int fd, const void *data, size_t size) {
     static const char message[] = "Synchronizing with Learner";
     ssize_t (*real_write)(int, const void *, size_t) = dlsym(RTLD_NEXT, "write");
-    while (has_fault(fd, LOG, "stall") || has_fault(fd, SNAPSHOT, "stall-snapshot"))
+    while (has_fault(fd, LOG, "stall") || has_fault(fd, SNAPSHOT, "stall-snapshot") ||
+           has_fault(fd, EPOCH, "stall-epoch"))
         usleep(20000);
     while (fd == STDOUT_FILENO && access("stall-output", F_OK) == 0 && memmem(data, size, message, strlen(message))) {
         close(creat("output-stalled", 0600));

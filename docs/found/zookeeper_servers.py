@@ -199,6 +199,10 @@ class Ensemble:
         """Block a server's writes to its snapshots, simulating a slow disk or a large tree."""
         (self._homes[sid] / "stall-snapshot").touch()
 
+    def stall_epoch(self, sid: int) -> None:
+        """Block a server's writes of ``currentEpoch``, so that it cannot acknowledge NEWLEADER."""
+        (self._homes[sid] / "stall-epoch").touch()
+
     def pause_after_truncate(self, sid: int) -> None:
         """Make a server pause as soon as it has truncated its transaction log."""
         (self._homes[sid] / "pause-after-truncate").touch()
@@ -208,10 +212,28 @@ class Ensemble:
         (self._homes[sid] / "pause-before-sync").touch()
 
     def clear_disk_faults(self) -> None:
-        """Undo every `stall_log`, `stall_snapshots`, `pause_after_truncate` and `pause_before_sync`."""
+        """Undo every `stall_log`, `stall_snapshots`, `stall_epoch`, `pause_after_truncate` and `pause_before_sync`."""
         for home in self._homes.values():
-            for fault in ("stall", "stall-snapshot", "pause-after-truncate", "pause-before-sync"):
+            for fault in (
+                "stall",
+                "stall-snapshot",
+                "stall-epoch",
+                "pause-after-truncate",
+                "pause-before-sync",
+            ):
                 (home / fault).unlink(missing_ok=True)
+
+    def hold_handler(self, sid: int) -> None:
+        """Hold a server's next LearnerHandler once it has read FOLLOWERINFO. Needs ``disk_faults`` and Java 13."""
+        (self._homes[sid] / "hold-handler").touch()
+
+    def is_handler_held(self, sid: int) -> bool:
+        """Return whether `hold_handler` is holding a thread."""
+        return (self._homes[sid] / "handler-held").exists()
+
+    def release_handler(self, sid: int) -> None:
+        """Let the thread held by `hold_handler` continue."""
+        (self._homes[sid] / "handler-held").unlink()
 
     def isolate(self, sid: int) -> None:
         """Partition a server from the others, but not from its clients. Needs ``disk_faults`` and Java 13."""

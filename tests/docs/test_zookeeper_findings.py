@@ -184,6 +184,22 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
     assert code == expected
 
 
+@pytest.mark.parametrize(
+    ("judge", "observed", "expected"),
+    [
+        ("judge_prefixes", [["w01"]] * 3, REPRODUCED),
+        ("judge_prefixes", [[], [], ["w00", "w02"]], REPRODUCED),
+        ("judge_prefixes", [["w00", "w01"]] * 3, NOT_REPRODUCED),
+        ("judge_prefixes", [[]] * 3, NOT_REPRODUCED),
+        ("judge_holders", [1, 2], REPRODUCED),
+        ("judge_holders", [1, 2, 3], NOT_REPRODUCED),
+    ],
+)
+def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load, judge, observed, expected):
+    outcome, _ = getattr(load("interrupted_recovery"), judge)(observed)
+    assert outcome.value == expected
+
+
 @pytest.mark.slow
 @pytest.mark.servers
 @pytest.mark.skipif(not is_installed(), reason="no ZooKeeper is installed")
@@ -209,6 +225,12 @@ def test_observations_decide_the_exit_code(load, host, script, observed, expecte
         ("torn_multi mixed --jars 3.9.6", "get /second -> NoNode", 1),
         ("torn_multi control --jars 3.9.6", "not reproduced", 1),
         ("torn_multi resync --jars 3.9.6", "not reproduced", 1),
+        ("interrupted_recovery gap --jars 3.9.6", "w23 w24", 3),
+        ("interrupted_recovery gap --control --jars 3.9.6", "not reproduced", 1),
+        ("interrupted_recovery snapshot --jars 3.9.6", "server 3: get /t -> NoNode", 1),
+        ("interrupted_recovery snapshot --control --jars 3.9.6", "not reproduced", 1),
+        ("interrupted_recovery handler --jars 3.9.6", "acceptedEpoch of server 3 was 3, is 2", 1),
+        ("interrupted_recovery handler --control --jars 3.9.6", "not reproduced", 1),
         pytest.param(
             "power_loss unsynced-record",
             "get /t -> NoNode",
