@@ -58,6 +58,8 @@ def attribute_known_bugs(
 def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     """Yield the bounds of a pass in words, and the known bugs beyond them, by default those in the guarantees."""
     yield Remark(RemarkKind.BOUNDS, describe_bounds(scope))
+    if scope.snapshots and not scope.takes_periodic_snapshots:
+        yield Remark(RemarkKind.NOT_COVERED, "periodic snapshots, because --snapshots needs --storage fine")
     guarantees = () if scope.release == FIXED else tuple(STATEMENT_BY_GUARANTEE)
     yield from list_missed_bugs(scope, selected or guarantees)
 

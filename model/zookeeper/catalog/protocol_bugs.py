@@ -418,6 +418,7 @@ PROTOCOL_BUGS = (
         needs={
             "storage": "fine",
             "snapshots": 1,
+            "transactions": 2,
             "crashes": 0,
             "partitions": 1,
             "grain": "coarse",
@@ -432,8 +433,8 @@ PROTOCOL_BUGS = (
         title="TRUNC keeps a record if the log lacks its zxid",
         affects="since 3.4.0",
         harm=Harm.FAILED_WRITE_RETURNS,
-        trigger="Only one server logs the first write after a SNAP, which it or the next leader received. It rejoins "
-        "after the others have discarded that write, and before their next write.",
+        trigger="Only one server logs the first write of a new ensemble, or the first after a SNAP that it or the next "
+        "leader received. It rejoins after the others have discarded that write, and before their next write.",
         sign='"Truncating log" to a zxid that is not in the transaction log. Only this server returns the write.',
         sentence="TRUNC cuts the log after the first record that is not below its zxid, so a log that lacks this zxid "
         "keeps one discarded record.",

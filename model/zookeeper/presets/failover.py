@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.state.server import Server
 
 
 @dataclass(frozen=True)
@@ -139,8 +140,15 @@ def has_truncated_leader_only_proposal(state: State, first_epoch: int = 0) -> bo
         for sid, me in state.servers.items()
         if sid in state.scope.voters and sid not in state.scope.missing
     ]
+
+    def has_removed(me: Server, txn: Txn) -> bool:
+        """With fine storage, SNAP only hides a record behind a later snapshot."""
+        return txn not in me.disk.log and not (
+            state.scope.features.observes_discarding and txn in me.disk.records
+        )
+
     return any(
-        all(me.current_epoch > txn.zxid.epoch and txn not in me.disk.log for me in servers)
+        all(me.current_epoch > txn.zxid.epoch and has_removed(me, txn) for me in servers)
         for txn in at_risk
         if txn.zxid.epoch >= first_epoch
     )

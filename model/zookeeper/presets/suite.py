@@ -111,7 +111,11 @@ _SMALL_SCOPES = (
         _COARSE | _NO_CRASH | _NO_WRITE | {"write_failures": 1, "start": "divergent"},
     ),
     SuiteScope(
-        "a slow snapshot", _COARSEST | _COLD | _NO_CRASH | {"storage": "fine", "snapshots": 1, "timeouts": 1}
+        "a slow snapshot",
+        _COARSEST
+        | _COLD
+        | _NO_CRASH
+        | {"storage": "fine", "snapshots": 1, "timeouts": 1, "transactions": 2, "epochs": 3},
     ),
     SuiteScope("a late ACK", _COARSEST | _COLD | _NO_CRASH | {"late_acks": 1, "transactions": 2}),
     # In `fixed`, the leader resigns before a follower has to refuse its epoch. Every release relies on that refusal.

@@ -168,7 +168,7 @@ def start_snapshot(me: Server) -> None:
     The file is named after the last applied transaction, but can contain any that is applied before it is complete.
     """
     require(me.phase is Phase.BROADCAST and me.running_snapshot == ZERO_ZXID)
-    require(ZERO_ZXID < me.tree.zxid < me.disk.zxid)
+    require(me.tree.zxid.counter > 0 and me.tree.zxid < me.disk.zxid)
     me.running_snapshot = me.tree.zxid
 
 

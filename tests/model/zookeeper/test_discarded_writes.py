@@ -36,8 +36,10 @@ def discard_and_rejoin(run):
 
 
 def run_snapshot_during_shutdown(*variants, **bounds):
-    run = Run(*variants, storage="fine", snapshots=1, partitions=2, **COARSE, **bounds)
+    run = Run(*variants, storage="fine", snapshots=1, transactions=2, partitions=2, **COARSE, **bounds)
     run.take("elect(3, ⟨1, 2, 3⟩)")
+    run.settle(1, 2, 3)
+    run.take("leader_process_request(3)")
     run.settle(1, 2, 3)
     run.take("leader_process_request(3)", "start_slow_snapshot(3)")
     return discard_and_rejoin(run)
@@ -73,9 +75,26 @@ def run_trunc_after_snap(*variants):
 )
 def test_a_snapshot_that_overlaps_the_shutdown_keeps_the_write(variants, bounds, is_kept, tmp_path):
     run = run_snapshot_during_shutdown(*variants, **bounds)
-    assert run.list_zxids(3) == (["1.1", *["2.1"] * is_kept],) * 2
+    assert run.list_zxids(3) == (["1.1", "2.1", *["2.2"] * is_kept],) * 2
     replayed = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
     assert (replayed.difference, replayed.steps) == ("", len(run.path))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", ["snapshot-during-shutdown", "trunc-after-snap"])
+def test_validate_names_the_bug_that_the_model_injected(zabcheck, bug):
+    assert zabcheck("check", "zookeeper", "--bug", bug, "--json", "r.json").status == 1
+    assert zabcheck("replay", "r.json", "--data", "servers").status == 1
+    assert f"probably {bug}" in zabcheck("validate", "servers").out
+
+
+def test_a_pass_says_that_snapshots_need_fine_storage():
+    def list_gaps(storage):
+        scope = {"release": "fixed", "servers": 1, "snapshots": 1, "storage": storage}
+        return " ".join(map(str, check(shipped("zookeeper"), scope).caveats))
+
+    assert "--snapshots needs --storage fine" in list_gaps("coarse")
+    assert "--snapshots" not in list_gaps("fine")
 
 
 @pytest.mark.parametrize(

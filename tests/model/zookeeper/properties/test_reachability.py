@@ -19,7 +19,7 @@ SCOPES: list[dict[str, Any]] = [
     {"crashes": 0, "timeouts": 1, "grain": "coarse"},
     {"crashes": 0, "write_failures": 1, "grain": "coarse"},
     {"crashes": 0, "late_acks": 1, "grain": "coarse"},
-    {"crashes": 0, "snapshots": 1, "storage": "fine", "grain": "coarse"},
+    {"crashes": 0, "snapshots": 1, "transactions": 2, "storage": "fine", "grain": "coarse"},
     {"servers": 2, "election": "fine", "phases": "election", "resets": 1},
     {"crashes": 0, "observers": 1, "grain": "coarse"},
     {"servers": 2, "transactions": 0, "reconfigurations": 1, "change": "role"},
