@@ -30,6 +30,8 @@ CATALOG_NOTE = Field(
 )
 # Fields and commands share one column.
 LABEL_WIDTH = len("Reproduce")
+# The other bugs are only named, so that `zabcheck bugs` fits one screen.
+MAX_BUG_ROWS = 12
 
 
 def print_release(
@@ -95,14 +97,15 @@ def print_bug_list(
         _print_bug_table(console, f"Bugs in ZooKeeper {release}, most severe first", current)
         console.print()
         _print_bug_table(console, "Bugs in earlier releases, and the fixes", others, shows_fixes=True)
-    else:  # a row for each bug would not fit one screen
+    else:
         heading = f"Bugs in ZooKeeper {release} that can {DATA_HARM_PHRASE}, most severe first"
-        _print_bug_table(console, heading, [bug for bug in current if bug["harms_data"]], shows_harms=False)
-        for harm, group in groupby(
-            (bug for bug in current if not bug["harms_data"]), lambda bug: bug["harm"]
-        ):
-            print_wrapped(console, Text(harm.capitalize(), style="bold"), indent=0)
-            print_wrapped(console, Text(", ".join(map(_mark_name, group)), style="cyan"))
+        rows = [bug for bug in current if bug["harms_data"]][:MAX_BUG_ROWS]
+        _print_bug_table(console, heading, rows, shows_harms=False)
+        for harm, group in groupby((bug for bug in current if bug not in rows), lambda bug: bug["harm"]):
+            names = Text(", ".join(map(_mark_name, group)), style="cyan")
+            print_wrapped(
+                console, Text.assemble((f"{harm.capitalize()}: ", "bold"), names), indent=0, hanging=2
+            )
     note = (
         "The catalog has selected consensus bugs, not every ZooKeeper bug. zabcheck found those without a "
         "JIRA number; this project has not reported them. * Not modeled."

@@ -52,6 +52,8 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
         "ZOOKEEPER-4882",
         "ZOOKEEPER-2354",
         "ZOOKEEPER-1549",
+        "snapshot-during-shutdown",
+        "trunc-after-snap",
         "overwritten-snapshot",
         "ZOOKEEPER-2846",
         "reconfig-forgotten",
@@ -76,7 +78,7 @@ def test_lists_the_bugs_of_the_latest_release_on_one_screen(zabcheck, golden) ->
     text = zabcheck("bugs").out
     golden(text)
     (release,) = json.loads(zabcheck("releases", "3.9.5", "--json", "-").out)
-    names = re.findall(r"(?:^  |, )(\w+-[\w-]+)", text, re.MULTILINE)
+    names = re.findall(r"(?:^  |[:,] )(\w+-[\w-]+)", text, re.MULTILINE)
     assert sorted(names) == sorted(release["bugs"] + release["unmodeled_bugs"])
     assert len(text.splitlines()) < 24
 

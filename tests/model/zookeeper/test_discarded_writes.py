@@ -4,6 +4,7 @@ import pytest
 
 from tests.model.zookeeper.test_remedies import COARSE, Run
 from zabcheck.checker import Options, check, choose
+from zabcheck.cli.main import main
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.model import shipped
 from zabcheck.model.transaction import Txn, Zxid
@@ -82,10 +83,14 @@ def test_a_snapshot_that_overlaps_the_shutdown_keeps_the_write(variants, bounds,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", ["snapshot-during-shutdown", "trunc-after-snap"])
-def test_validate_names_the_bug_that_the_model_injected(zabcheck, bug):
-    assert zabcheck("check", "zookeeper", "--bug", bug, "--json", "r.json").status == 1
-    assert zabcheck("replay", "r.json", "--data", "servers").status == 1
-    assert f"probably {bug}" in zabcheck("validate", "servers").out
+def test_validate_names_the_bug_that_the_model_injected(bug, tmp_path, capsys):
+    result, servers = str(tmp_path / "result.json"), str(tmp_path / "servers")
+    assert main(["check", "zookeeper", "--bug", bug, "--json", result]) == 1
+    assert main(["replay", result, "--data", servers]) == 1
+    capsys.readouterr()
+    assert main(["validate", servers]) == 1
+    text = capsys.readouterr().out
+    assert (bug in text, "ZOOKEEPER-1549" in text) == (True, False)
 
 
 def test_a_pass_says_that_snapshots_need_fine_storage():
