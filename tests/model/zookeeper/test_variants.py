@@ -148,7 +148,7 @@ CAUGHT = [
     Caught("reconfig-joiner-ahead", "Recovery", {}, 19, 444156),
     Caught("overwritten-snapshot", "P1s", {}, 15, 461713),
     Caught("overwritten-snapshot", "CommittedLogDurability", {}, 9, 38775),
-    Caught("snapshot-during-shutdown", "P2", {}, 25, 245444),
+    Caught("snapshot-during-shutdown", "P2", {"crashes": 0}, 25, 245444),
     Caught("trunc-after-snap", "P2", {}, 22, 358890),
     Caught("ZOOKEEPER-1783", "ConfigurationCurrent", {}, 12, 1211),
     Caught("ZOOKEEPER-2865", "Join", {}, 13, 4208990),
