@@ -62,9 +62,9 @@ class Files:
         A snapshot can contain transactions above its name. One that is also replayed takes effect only once.
         """
         newer = self.records.after(self.snapshot_zxid)
-        unlogged = tuple(txn for txn in self.snapshot.after(self.snapshot_zxid) if txn not in newer)
-        base = self.snapshot.up_to(self.snapshot_zxid).extend(unlogged)
-        return Stored(base.extend(newer), find_highest_zxid(newer, self.snapshot_zxid), base.length, self)
+        saved = self.snapshot.after(self.snapshot_zxid)
+        log = self.snapshot.extend(tuple(txn for txn in newer if txn not in saved))
+        return Stored(log, find_highest_zxid(newer, self.snapshot_zxid), log.length - len(newer), self)
 
     def __str__(self) -> str:
         return f"log {self.records}, snapshot {self.snapshot} at {self.snapshot_zxid}"

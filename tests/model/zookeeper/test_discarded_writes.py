@@ -199,3 +199,9 @@ def test_periodic_snapshots_that_end_before_the_shutdown_keep_both_guarantees(mo
     result = check(shipped("failover"), scope, options)
     assert (result.verdict, result.vacuous) == ("holds", ())
     assert result.distinct_states > without.distinct_states
+
+
+def test_replaying_a_part_of_a_snapshot_keeps_its_order():
+    first, second, third = (Txn(Zxid(1, counter), counter) for counter in (1, 2, 3))
+    stored = Files(make_log(first, second), make_log(first, second, third), first.zxid).restore()
+    assert (stored.log.txns, stored.zxid) == ((first, second, third), second.zxid)
