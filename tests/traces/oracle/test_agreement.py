@@ -18,9 +18,20 @@ def test_only_the_abstract_election_keeps_a_fault_from_being_replayed():
     assert [str(fault) for fault in CATALOGED_FAULTS if fault not in FAULTS] == ["recency-unchecked P1s"]
 
 
+# Only a comparison of the trees shows this fault, and that comparison decides no guarantee.
+ONLY_IN_TREES = Fault("snapshot-during-shutdown", "P2")
+
+
 @needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize("fault", FAULTS, ids=str)
+def test_a_write_in_a_fuzzy_snapshot_is_a_divergence_and_leaves_the_guarantee_undecided(tmp_path):
+    found = list_disagreements(make_violating_run(ONLY_IN_TREES, seed=1), tmp_path, "P2")
+    assert {text.partition(": ")[2] for text in found} == {"diverged, and P2 is not decidable"}
+
+
+@needs_core
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [fault for fault in FAULTS if fault != ONLY_IN_TREES], ids=str)
 def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path):
     run = make_violating_run(fault, seed=FAULTS.index(fault) % 2)  # odd seeds continue after the violation
     assert list_disagreements(run, tmp_path, fault.guarantee) == []
