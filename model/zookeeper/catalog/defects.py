@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.versions import (
     MASTER,
+    NEWEST_RELEASE,
     format_ranges,
     is_in_ranges,
     list_fix_releases,
@@ -49,6 +51,28 @@ HARM_LABELS = {
 }
 
 
+class Fault(StrEnum):
+    """An event that ZooKeeper must tolerate. A clean restart or an election is none. The values appear in JSON."""
+
+    CRASH = "crash"
+    DISCONNECT = "lost connection"  # by a timeout, a reset or a partition
+    DISK_ERROR = "disk error"
+    POWER_LOSS = "power loss"
+
+
+class Feature(StrEnum):
+    """An optional part of ZooKeeper that a zoo.cfg can turn off. The values appear in JSON."""
+
+    RECONFIG = "reconfig"
+    OBSERVERS = "observers"
+    OBSERVER_MASTERS = "observerMasterPort"
+    ADMIN_SERVER = "the AdminServer"
+
+
+CRASH, DISCONNECT, DISK_ERROR, POWER_LOSS = Fault
+NO_ACTION = "none known"
+
+
 @dataclass(frozen=True, kw_only=True)
 class Defect:
     """A bug or mutant: the switch values that inject it, and the bounds and properties that expose it."""
@@ -78,12 +102,25 @@ class Bug(Defect):
     affects: str
     harm: Harm
     trigger: str  # the events that lead to the bug, for operators
+    faults: tuple[Fault, ...] = ()  # the fewest that are known to cause the harm
+    precondition: str = ""  # what else the harm needs, as a noun phrase
+    feature: Feature | None = None  # without which the bug cannot occur
+    action: str = NO_ACTION  # besides an upgrade; it has been carried out on real servers
     sign: str = ""  # known symptoms in logs and recordings
     # The releases on which real servers showed the bug. Required for a bug without a JIRA issue.
     reproduced_on: tuple[str, ...] = ()
     upstream_status: str = "not reported upstream"  # of a bug without a JIRA issue
     # Each switch is one part of the fix, so setting any one of them enables the bug.
     any_switch_injects: bool = False
+
+    @property
+    def requirements(self) -> str:
+        """The faults and the precondition, such as ``2 crashes; a lagging follower``."""
+        counts = [
+            f"{count} {fault}{'' if count == 1 else 'es' if fault.endswith(('s', 'sh')) else 's'}"
+            for fault, count in Counter(self.faults).items()
+        ]
+        return f"{join_with_and(counts) or 'no fault'}; {self.precondition}"
 
     @property
     def fixed_in(self) -> tuple[str, ...]:
@@ -121,13 +158,11 @@ class Bug(Defect):
         return format_ranges(self.affects)
 
     def describe_fix(self, after: str = "0") -> str:
-        """Describe the releases later than ``after`` that fix the bug, or say that it is not fixed."""
-        if not self.url:
-            return f"{self.upstream_status}, no fix released"
+        """Describe the cataloged releases later than ``after`` that fix the bug, or say that none does."""
         fixed = join_with_and([name for name in self.fixed_in if version_key(name) > version_key(after)])
-        if self.is_open:
-            return f"fixed in {fixed} but not in later release lines" if fixed else "no fix released"
-        return f"fixed in {fixed}" if fixed else "fixed only on master"
+        if fixed:
+            return f"fixed in {fixed}{' but not in later release lines' * self.is_open}"
+        return f"not fixed as of {NEWEST_RELEASE}" if self.is_open else "fixed on master"
 
 
 @dataclass(frozen=True, kw_only=True)

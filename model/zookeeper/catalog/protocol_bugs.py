@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import Bug, Harm
+from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, DISK_ERROR, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, LogThread, Sync, VoteOrder
 
 PROTOCOL_BUGS = (
@@ -11,6 +11,8 @@ PROTOCOL_BUGS = (
         title="the vote order has a cycle",
         affects="3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="two servers with the same last zxid and different epochs",
         trigger="Two servers have the same last zxid but different epochs, and their votes beat each other.",
         sign='Elections never end, and "Notification time out" repeats in the logs.',
         sentence="With equal zxids, the higher server id wins even if its epoch is lower, so the vote order has a "
@@ -23,6 +25,8 @@ PROTOCOL_BUGS = (
         title="an election ends without a quorum",
         affects="up to 3.3",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a restart during an election",
         trigger="A server restarts and considers itself leader while another leader is serving.",
         sentence="An election ends as soon as all voters have voted, even without a quorum for one candidate.",
         switches={"decides_by_quorum": False},
@@ -34,6 +38,8 @@ PROTOCOL_BUGS = (
         title="a server leads on an earlier round's votes",
         affects="up to 3.4.3",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="votes from an earlier election",
         trigger="A server restarts and considers itself leader because of votes from an earlier election.",
         sentence="A server accepts votes for itself as leader from an earlier round.",
         switches={"checks_round": False},
@@ -45,6 +51,8 @@ PROTOCOL_BUGS = (
         title="a truncated vote kills the receiving thread",
         affects="3.4.0-3.5.7, 3.6.0",
         harm=Harm.SERVER_FAILS,
+        faults=(DISCONNECT,),
+        precondition="a vote in transit",
         trigger="A connection breaks in the middle of a vote, and the receiver takes part in no election until it "
         "is restarted.",
         sign='An exception in WorkerReceiver, with no "Notification" logged after it.',
@@ -59,6 +67,8 @@ PROTOCOL_BUGS = (
         title="two leaders can use the same epoch",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a new leader without followers",
         trigger="A new leader fails before other servers follow it, and the next leader reuses its epoch.",
         sentence="A new leader derives its epoch from its own log, and no server persists the epoch that it "
         "accepted.",
@@ -70,6 +80,8 @@ PROTOCOL_BUGS = (
         title="a leader advances its zxid without followers",
         affects="up to 3.3.1",
         harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT, DISCONNECT),
+        precondition="an elected server that lacks writes",
         trigger="A server that lacks writes is elected, gains no followers, and then also wins the next election.",
         sentence="A leader advances its last zxid to the new epoch before it has followers, and so wins later "
         "elections with an outdated log.",
@@ -82,6 +94,8 @@ PROTOCOL_BUGS = (
         title="a failed acceptedEpoch write is not retried",
         affects="3.4.0-3.5.7, 3.6.0-3.6.2",
         harm=Harm.SERVER_FAILS,
+        faults=(DISK_ERROR,),
+        precondition="a later restart",
         trigger="A server fails to write acceptedEpoch, for example on a full disk, and later cannot start.",
         sign='"Unable to load database on disk", with a message that one epoch "is less than" the other.',
         sentence="A server updates acceptedEpoch in memory although the write failed. On rejoining the same leader "
@@ -96,6 +110,8 @@ PROTOCOL_BUGS = (
         title="a former leader gets DIFF without TRUNC",
         affects="up to 3.3.3",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(CRASH,),
+        precondition="a write that only the leader has",
         trigger="A leader crashes with a write that no other server has, and rejoins after later writes.",
         sentence="A former leader with an uncommitted proposal is sent DIFF without TRUNC if the new leader has "
         "later proposals.",
@@ -108,6 +124,8 @@ PROTOCOL_BUGS = (
         title="TRUNC removes one transaction too many",
         affects="up to 3.3.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a write that only the leader has",
         trigger="A rejoining server truncates its log and removes one write too many.",
         sentence="TRUNC removes one transaction too many.",
         switches={"truncs_exactly": False, "respects_epochs": False},
@@ -119,6 +137,8 @@ PROTOCOL_BUGS = (
         title="a vote omits logged, unapplied transactions",
         affects="3.4.10-3.4.11, 3.5.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a follower that has logged a write but not applied it",
         trigger="A leader crashes just after a write, and a follower that has the write on disk votes without it.",
         sentence="Logged transactions are not applied at the end of an epoch, so a server votes and is synchronized "
         "by its data tree while its log has more.",
@@ -130,6 +150,8 @@ PROTOCOL_BUGS = (
         title="a DIFF is acknowledged without being logged",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH),
+        precondition="a new leader that has just synchronized a lagging follower",
         trigger="Servers crash just after a new leader has synchronized them, with none of the synchronized writes "
         "on disk.",
         sentence="After a DIFF, a follower acknowledges NEWLEADER without writing the transactions to disk.",
@@ -141,6 +163,8 @@ PROTOCOL_BUGS = (
         title="currentEpoch is written before the history",
         affects="3.5.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a lagging follower that joins a new leader",
         trigger="A follower crashes during synchronization with a new leader, and later leads without the writes "
         "that it was sent.",
         sign="`zabcheck validate` identifies this bug.",
@@ -156,6 +180,8 @@ PROTOCOL_BUGS = (
         title="NEWLEADER is acknowledged before logging ends",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH),
+        precondition="a new leader that has just synchronized a lagging follower",
         trigger="Servers crash just after a new leader has synchronized them, before the synchronized writes reach "
         "their disks.",
         sign="`zabcheck validate` identifies this bug.",
@@ -170,6 +196,7 @@ PROTOCOL_BUGS = (
         title="a proposal's ACK is taken for NEWLEADER's",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.NO_LEADER,
+        precondition="a new leader that needs a lagging follower",
         trigger="A new leader needs a lagging follower for its quorum, receives an unexpected ACK from it, and "
         "abandons the epoch.",
         sign='"NEWLEADER ACK from sid … is from a different epoch" in the leader\'s log.',
@@ -183,6 +210,7 @@ PROTOCOL_BUGS = (
         title="a COMMIT before UPTODATE finds no proposal",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.SERVER_FAILS,
+        precondition="writes while a follower joins",
         trigger="Clients write while a follower synchronizes. The follower fails and has to rejoin.",
         sign="A NullPointerException in Learner.syncWithLeader in the follower's log.",
         sentence="NEWLEADER clears the follower's pending proposals, so a COMMIT that arrives before UPTODATE has "
@@ -195,6 +223,7 @@ PROTOCOL_BUGS = (
         title="a follower serves before it has caught up",
         affects="up to 3.9.2",
         harm=Harm.STALE_READ,
+        precondition="a read from a follower that has just joined",
         trigger="A client reads from a follower that has just joined and has not yet applied all synchronized "
         "writes.",
         sentence="A follower starts serving before it has applied the synchronized transactions.",
@@ -202,10 +231,54 @@ PROTOCOL_BUGS = (
         caught_by=("StateConsistent", "CommitConsistency"),
     ),
     Bug(
+        name="unapplied-diff",
+        title="a vote omits a DIFF that is only logged",
+        affects="3.5.10, 3.6.3-3.9.2",
+        harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT,),
+        precondition="a lagging follower that joins a new leader",
+        trigger="A lagging follower loses its new leader just before it would serve. It wins the next election, and "
+        "truncates the writes that it was sent.",
+        sign='"Learner received NEWLEADER message", and then "New election" with the same proposed zxid as before.',
+        sentence="A follower logs a DIFF and writes currentEpoch, but applies the DIFF only on UPTODATE. If it leaves "
+        "earlier, it votes with the new epoch and its old data tree.",
+        switches={"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
+        needs={
+            "start": "divergent",
+            "history": 2,
+            "transactions": 0,
+            "crashes": 0,
+            "timeouts": 1,
+            "grain": "coarse",
+            "discovery": "coarse",
+        },
+        caught_by=("P1s", "LeaderLogCompleteness"),
+        source="Learner.syncWithLeader, ZooKeeperServer.shutdown",
+        reproduced_on=("3.8.0", "3.8.6", "3.8.7", "3.9.2"),
+    ),
+    Bug(
+        name="log-after-fast-forward",
+        title="a follower logs a write after its last replay",
+        affects="3.4.0-3.5.9, 3.6.0-3.6.2",
+        harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(CRASH,),
+        precondition="a follower with a slow disk, and a later restart",
+        trigger="A follower loses its leader just before it logs a write that the next epoch discards. After a "
+        "restart, only this server returns the write.",
+        sentence="A follower applies its log to its data tree before it stops its log thread. No leader truncates "
+        "what that thread still writes. The fix for ZOOKEEPER-4712 corrects this order.",
+        switches={"log_thread": LogThread.STOPPED_AFTER},
+        caught_by=("P2", "MemDisk", "ProcessConsistency"),
+        source="LearnerZooKeeperServer.shutdown",
+        reproduced_on=("3.6.2",),
+    ),
+    Bug(
         name="ZOOKEEPER-4712",
         title="a follower keeps logging after shutdown",
         affects="3.5.10, 3.6.3-3.9.2",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(CRASH,),
+        precondition="a follower with a slow disk",
         trigger="A follower with a slow disk loses its leader, and afterwards logs a write that the next epoch "
         "discards.",
         sign="`zabcheck validate` reports the resulting log gap as ZOOKEEPER-4541, which has the same fix.",
@@ -220,6 +293,8 @@ PROTOCOL_BUGS = (
         title="writes applied after TRUNC are only in memory",
         affects="3.4.10-3.4.14, since 3.5.3",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(CRASH, CRASH),
+        precondition="a follower that receives TRUNC and later writes",
         trigger="A follower receives TRUNC and its leader fails. After a later crash, the follower lacks writes.",
         sign='"Truncating log to get in sync with the leader", directly followed by a new election.',
         sentence="Transactions applied between TRUNC and NEWLEADER are only in memory, and stay in the data tree if "
@@ -233,6 +308,8 @@ PROTOCOL_BUGS = (
         title="TRUNC removes an acknowledged transaction",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT, CRASH),
+        precondition="a follower that reconnects during a write",
         trigger="A follower reconnects while clients write, and is told to truncate a write that it acknowledged. "
         "The write is lost if the leader crashes before the follower logs it again and the other servers lack it.",
         sign='"Truncating log to get in sync with the leader" while clients write. `zabcheck validate` identifies '
@@ -251,6 +328,8 @@ PROTOCOL_BUGS = (
         title="a server with a later epoch cannot rejoin",
         affects="since 3.4.0",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH, CRASH),
+        precondition="a server that is elected twice and fails each time",
         trigger="A server is elected twice, and each time fails or is cut off just after it chooses its epoch. The "
         "others establish a lower epoch, and the server cannot join them until the next election.",
         sign='One server logs "Leaders epoch, … is less than accepted epoch" many times per second while a leader is '
@@ -269,6 +348,8 @@ PROTOCOL_BUGS = (
         title="an unfinished SNAP stays only in memory",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(CRASH,),
+        precondition="a follower that receives a snapshot",
         trigger="A leader crashes while it sends a snapshot. After a later restart, the follower lacks writes.",
         sign='"Getting a snapshot from leader", directly followed by a new election.',
         sentence="The data tree from an unfinished SNAP stays in memory but not on disk, and the next leader "
@@ -282,6 +363,8 @@ PROTOCOL_BUGS = (
         title="the last zxid advances before a DIFF arrives",
         affects="up to 3.4.10, 3.5.0-3.5.3",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(DISCONNECT,),
+        precondition="a lagging follower that joins",
         trigger="A connection breaks during synchronization. The follower then lacks writes and keeps deleted "
         "znodes.",
         sentence="On DIFF, a follower advances its last zxid before the missing transactions arrive.",
@@ -293,6 +376,8 @@ PROTOCOL_BUGS = (
         title="committedLog omits synchronized transactions",
         affects="3.9.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a leader that joined while clients wrote",
         trigger="A follower that received writes during synchronization becomes leader, and omits them when it "
         "synchronizes other servers.",
         sentence="Transactions that a follower applies during synchronization are not added to its committedLog.",
@@ -305,6 +390,8 @@ PROTOCOL_BUGS = (
         title="a server rejoins after a failed log write",
         affects="since 3.4.0",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(DISK_ERROR,),
+        precondition="a later restart",
         trigger="A disk write fails once. After a later restart, the server lacks writes.",
         sign='"Severe unrecoverable error" from a SyncThread.',
         sentence="A server fails to log a transaction that it has already applied, and rejoins as if the "
@@ -318,6 +405,8 @@ PROTOCOL_BUGS = (
         title="a crash in synchronization prevents a restart",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH,),
+        precondition="a server that joins a new epoch",
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
         sentence="A server that crashed between writing the snapshot and writing currentEpoch refuses to start.",
@@ -330,6 +419,8 @@ PROTOCOL_BUGS = (
         title="a crash in synchronization prevents a restart",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH,),
+        precondition="a server that joins a new epoch",
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
         sentence="A server that crashed between writing the synchronized transactions and writing currentEpoch "
@@ -346,6 +437,7 @@ PROTOCOL_BUGS = (
         title="the zxid counter overflows into the epoch",
         affects="up to 3.3.4, 3.4.0-3.4.3",
         harm=Harm.NO_LEADER,
+        precondition="4,294,967,295 writes in one epoch",
         trigger="After 4,294,967,295 writes in one epoch, servers stop serving until they are restarted.",
         sign="A zxid that ends in ffffffff.",
         sentence="The zxid counter overflows into the epoch.",
@@ -358,6 +450,7 @@ PROTOCOL_BUGS = (
         title="a joining learner misses pending proposals",
         affects="up to 3.3",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="writes while a follower joins",
         trigger="A follower joins while clients write, and misses some of those writes.",
         sentence="A joining learner is not sent the leader's outstanding proposals.",
         switches={"forwards_outstanding": False},
@@ -369,6 +462,8 @@ PROTOCOL_BUGS = (
         title="NEWLEADER overtakes the transactions",
         affects="up to 3.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH),
+        precondition="a new leader that has just synchronized a lagging follower",
         trigger="Servers crash after joining a new leader, having acknowledged writes that they had not yet "
         "received.",
         sentence="NEWLEADER overtakes the queued synchronization packets, so a follower acknowledges it before "
@@ -381,6 +476,8 @@ PROTOCOL_BUGS = (
         title="a joining observer does not log some writes",
         affects="3.4.0-3.4.5",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="writes while an observer joins, and a later restart",
+        feature=Feature.OBSERVERS,
         trigger="An observer joins while clients write. After a restart, it lacks those writes.",
         sentence="An observer applies transactions that arrive between NEWLEADER and UPTODATE without logging them.",
         switches={"logs_informs": False},
@@ -392,6 +489,8 @@ PROTOCOL_BUGS = (
         title="TRUNC leaves a transaction in a snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(DISCONNECT, CRASH),
+        precondition="a write that only a re-elected leader has",
         trigger="A leader crashes with a write that no other server has, is briefly re-elected, and rejoins after "
         "the others have discarded the write.",
         sign='"Digests are not matching" (3.6 and later). Only this server returns the write.',
@@ -406,8 +505,10 @@ PROTOCOL_BUGS = (
         name="snapshot-during-shutdown",
         title="a periodic snapshot saves uncommitted writes",
         # In 3.9.0 to 3.9.3, a snapshot and the shutdown hold the same lock.
-        affects="3.4.12-3.4.14, 3.5.4-3.8.6, since 3.9.4",
+        affects="3.4.12-3.4.14, 3.5.4-3.8.7, since 3.9.4",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(DISCONNECT,),
+        precondition="an uncommitted write during a periodic snapshot",
         trigger="A server loses its quorum or its leader while it saves a periodic snapshot. It has logged a write "
         "that the others discard, and rejoins before their next write.",
         sign='"Shutting down" between "Snapshotting" and "Snapshot taken", and later "Truncating log". Only this '
@@ -433,6 +534,8 @@ PROTOCOL_BUGS = (
         title="TRUNC keeps a record if the log lacks its zxid",
         affects="since 3.4.0",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(CRASH,),
+        precondition="an uncommitted write that is the first after a SNAP",
         trigger="Only one server logs the first write of a new ensemble, or the first after a SNAP that it or the next "
         "leader received. It rejoins after the others have discarded that write, and before their next write.",
         sign='"Truncating log" to a zxid that is not in the transaction log. Only this server returns the write.',
@@ -457,6 +560,8 @@ PROTOCOL_BUGS = (
         title="a new leader overwrites its only snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH),
+        precondition="a server that is elected directly after a SNAP",
         trigger="A server that was synchronized by SNAP is elected before the next write, and is killed while it saves "
         "a snapshot. It restarts without the writes that only its snapshot had, and can win the next election.",
         sign='"Invalid snapshot" at startup, after "Snapshotting" without "Snapshot taken". '
@@ -481,6 +586,7 @@ PROTOCOL_BUGS = (
         title="a DIFF has a gap between log and committedLog",
         affects="3.5.0-3.5.10",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="a follower that is far behind",
         trigger="A follower that is far behind is synchronized from the leader's transaction log, and misses some "
         "writes.",
         sentence="A leader sends its transaction log and then its committedLog even if there is a gap between them.",
@@ -502,6 +608,8 @@ PROTOCOL_BUGS = (
         title="a leader sends a log with a gap left by SNAP",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(CRASH,),
+        precondition="a leader that once received a SNAP, and a lagging follower",
         trigger="A leader that once received a snapshot synchronizes other servers from its transaction log, which "
         "has a gap.",
         sign="None known. Setting -Dzookeeper.snapshotSizeFactor=-1 avoids the bug.",

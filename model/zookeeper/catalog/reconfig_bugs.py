@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import ONE_RECONFIG, Bug, Harm
+from zabcheck.model.zookeeper.catalog.defects import CRASH, ONE_RECONFIG, Bug, Feature, Harm
 
 ONE_PROMOTION = ONE_RECONFIG | {"change": "role", "observers": 1, "start": "serving", "epochs": 3}
 
@@ -12,6 +12,8 @@ RECONFIG_BUGS = (
         title="a joining server does not activate a reconfig",
         affects="3.5.0-3.5.2",
         harm=Harm.SERVER_FAILS,
+        precondition="a server that joins during a reconfig",
+        feature=Feature.RECONFIG,
         trigger="A server joins during a reconfig and keeps using the old configuration.",
         sentence="A COMMITANDACTIVATE between NEWLEADER and UPTODATE commits the reconfig without activating it.",
         switches={"activates_after_newleader": False},
@@ -24,6 +26,7 @@ RECONFIG_BUGS = (
         title="a leader added by rolling restart stalls",
         affects="3.5.3-3.5.8, 3.6.0-3.6.1",
         harm=Harm.NO_LEADER,
+        precondition="a leader that was added by a rolling restart",
         trigger="A server that was added by a rolling restart becomes leader and commits nothing.",
         sign="Writes time out although there is a leader.",
         sentence="With reconfig disabled, a server still stores its leader's server list as the last seen "
@@ -39,6 +42,9 @@ RECONFIG_BUGS = (
         title="two restarts lose a pending reconfig",
         affects="since 3.5.0",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH),
+        precondition="a server that restarts twice during a reconfig",
+        feature=Feature.RECONFIG,
         trigger="A server acknowledges a reconfig and restarts twice before it learns of the commit. It then helps "
         "the old members elect a leader while the new members have their own.",
         sign="Two leaders whose zoo.cfg files name different configuration versions.",
@@ -55,6 +61,9 @@ RECONFIG_BUGS = (
         title="UPTODATE activates an uncommitted reconfig",
         affects="since 3.5.0",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(CRASH,),
+        precondition="a server that joins during a reconfig",
+        feature=Feature.RECONFIG,
         trigger="A server joins while a reconfig is pending, and the leader fails. That server then uses a "
         "configuration that was never committed.",
         sign='"Follower is ahead of the leader (has a later activated configuration)".',
@@ -70,6 +79,8 @@ RECONFIG_BUGS = (
         title="a reconfig behind a write is not activated",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
+        precondition="a server that joins during a reconfig and writes",
+        feature=Feature.RECONFIG,
         trigger="A server joins during a reconfig while clients write, and keeps using the old configuration.",
         sign="The file zoo.cfg.dynamic.next remains, and zoo.cfg names an older version than /zookeeper/config.",
         sentence="Before UPTODATE, COMMITANDACTIVATE activates a reconfig only if no other proposal is queued ahead "
@@ -85,6 +96,9 @@ RECONFIG_BUGS = (
         title="a write behind a reconfig needs the old quorum",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a write during a reconfig",
+        feature=Feature.RECONFIG,
         trigger="A client writes during a reconfig, and the old voters lose their quorum before acknowledging that "
         "write. The leader keeps leading but commits nothing more.",
         sign="Writes time out although there is a leader. Restarting the leader ends the stall.",
@@ -101,6 +115,9 @@ RECONFIG_BUGS = (
         title="a leader whose reconfig failed cannot rejoin",
         affects="since 3.5.0",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH,),
+        precondition="a reconfig that only the leader has",
+        feature=Feature.RECONFIG,
         trigger="A leader fails with a reconfig that no other server received, and then cannot rejoin the ensemble.",
         sign="One server stays LOOKING while a leader is serving. Restarting that server twice clears the problem.",
         sentence="To join a leader, a server also requires a quorum of its last seen configuration, which may be "
@@ -116,6 +133,9 @@ RECONFIG_BUGS = (
         title="a removed leader is needed but cannot restart",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a reconfig that removes the leader of two voters",
+        feature=Feature.RECONFIG,
         trigger="The leader of two voters removes itself and crashes at the commit. It cannot restart, and the other "
         "server still needs its vote.",
         sign='"My id … not in the peer list" on the old leader, while the other server stays LOOKING.',
@@ -132,6 +152,9 @@ RECONFIG_BUGS = (
         title="voters ignore a joiner's election round",
         affects="since 3.5.4",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a reconfig that adds a server",
+        feature=Feature.RECONFIG,
         trigger="Voters restart while a reconfig adds a server, and need its vote. The joiner is then in a later "
         "election round, which they never reach.",
         sign='"Ignoring notification for non-cluster member sid -9223372036854775808" repeats, and the joiner\'s '
@@ -149,6 +172,9 @@ RECONFIG_BUGS = (
         title="a leader waits for a promoted observer's ACK",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a reconfig that promotes an observer",
+        feature=Feature.RECONFIG,
         trigger="An observer is promoted, and a follower that the new quorum needs fails before it acknowledges the "
         "change. The leader keeps leading but commits nothing more.",
         sign="Writes time out although there is a leader, and zoo.cfg.dynamic.next remains. Starting the follower ends "
@@ -166,6 +192,9 @@ RECONFIG_BUGS = (
         title="a promotion commits on too few disks",
         affects="since 3.5.3",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH,),
+        precondition="a reconfig that promotes a lagging observer",
+        feature=Feature.RECONFIG,
         trigger="A new leader completes the promotion of an observer that lags. Until that server logs the change, it "
         "is committed on fewer disks than a quorum. No lost write is known to follow.",
         sentence="An observer acknowledges NEWLEADER before it logs its DIFF, and that ACK counts toward the quorum of "
@@ -181,6 +210,9 @@ RECONFIG_BUGS = (
         title="a joiner that is ahead blocks the election",
         affects="since 3.5.0",
         harm=Harm.NO_LEADER,
+        faults=(CRASH,),
+        precondition="a reconfig that adds a server",
+        feature=Feature.RECONFIG,
         trigger="The leader fails while a reconfig adds a server, whose epoch or log is ahead of every running "
         "voter's. No leader is elected, although a quorum of each configuration is running.",
         sign="The joiner's votes have a higher n.peerEpoch than the voters', or an equal one and a higher n.zxid. "

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
 from zabcheck.model.zookeeper.catalog.switches import (
     NEWLEADER_STEPS,
-    LogThread,
     Switches,
     VoteEquality,
     format_switch_value,
@@ -27,8 +26,7 @@ SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
     },
     "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": {"newleader": NEWLEADER_STEPS["3.4.0"]},
     "3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1": {"newleader": NEWLEADER_STEPS["zookeeper-3911"]},
-    "3.8.5-3.8.6, 3.9.2": {"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
-    "3.4.0-3.5.9, 3.6.0-3.6.2": {"log_thread": LogThread.STOPPED_AFTER},
+    "3.8.5-3.8.7, 3.9.2": {"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
     "3.4.0-3.4.5, 3.5.0-3.5.4": {"vote_equality": VoteEquality.STRICT},
     "3.4.0-3.4.14": {"respects_epochs": False, "sends_log": False},
     "3.4.13-3.4.14": {"takes_joiners_round": False},

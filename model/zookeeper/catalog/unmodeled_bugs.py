@@ -7,7 +7,15 @@ ZOOKEEPER-4799, which made replay read ACLs, and ZOOKEEPER-4846, which made a cr
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import Harm, UnmodeledBug
+from zabcheck.model.zookeeper.catalog.defects import (
+    CRASH,
+    DISCONNECT,
+    DISK_ERROR,
+    POWER_LOSS,
+    Feature,
+    Harm,
+    UnmodeledBug,
+)
 
 NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
 NO_LOCKS = "the model has no locks"
@@ -17,8 +25,9 @@ WARNED = "`zabcheck validate` warns of this bug before the restart."
 UNLINKS_ZNODE = UnmodeledBug(
     name="replay-unlinks-znode",
     title="replay leaves a znode out of its parent",
-    affects="3.8.5-3.8.6, since 3.9.4",
+    affects="3.8.5-3.8.7, since 3.9.4",
     harm=Harm.WRITE_LOST,
+    precondition="a znode and its child recreated during a snapshot, then a restart or a SNAP",
     trigger="A client deletes a znode, creates it again and creates a child, all during a snapshot. A server later "
     "loads that snapshot, or receives it by SNAP, and loses the child.",
     sign="After a restart, getChildren omits a znode that exists. After the next snapshot and restart, it is gone. "
@@ -32,8 +41,9 @@ UNLINKS_ZNODE = UnmodeledBug(
 FAILS_ON_ACL = UnmodeledBug(
     name="replay-fails-on-acl",
     title="replay stops at a missing ACL",
-    affects="3.8.4-3.8.6, since 3.9.2",
+    affects="3.8.4-3.8.7, since 3.9.2",
     harm=Harm.SERVER_FAILS,
+    precondition="a new ACL on a changed znode during a snapshot, then a restart",
     trigger="During a snapshot, a client changes a znode or its children, and then gives the znode a new ACL. A server "
     "later fails to load that snapshot.",
     sign=f'The server exits at startup with "Failed to fetch acls". {WARNED}',
@@ -48,6 +58,7 @@ BREAKS_ACL = UnmodeledBug(
     title="replay drops an ACL that a znode uses",
     affects="3.4.9-3.4.14, since 3.5.2",
     harm=Harm.SERVERS_DIVERGE,
+    precondition="two znodes that get one new ACL during a snapshot, then a restart",
     trigger="Two znodes get the same new ACL during a snapshot. After a server loads that snapshot, one is unusable.",
     sign=f'Reads and writes of a znode fail with MarshallingError, and the log has "ACL not available". {WARNED}',
     sentence="Replay gives an ACL the key that a znode of the snapshot already holds, and then releases that key.",
@@ -61,10 +72,26 @@ OMITS_ACL = UnmodeledBug(
     title="a SNAP has a znode without its ACL",
     affects="up to 3.5.10",
     harm=Harm.SERVERS_DIVERGE,
+    precondition="a znode with a new ACL created during a SNAP",
     trigger="A znode with a new ACL is created during a SNAP, and is then inaccessible on the follower.",
     sentence="The snapshot has the znode but not its ACL, and replaying the create does not add the ACL.",
     source="DataTree.createNode",
     reason="the model has no ACLs",
+)
+TEARS_MULTI = UnmodeledBug(
+    name="torn-multi",
+    title="an older release applies only part of a multi",
+    affects="up to 3.7.1, 3.8.0-3.8.1",
+    harm=Harm.WRITE_LOST,
+    precondition="a multi with a create2 that a newer release has committed, during an upgrade or before a rollback",
+    trigger="A leader of 3.7.2, 3.8.2 or later commits a multi that has a create2. An older follower, or a server "
+    "after a rollback, omits that operation and the following ones.",
+    sign='"Digests are not matching" (3.6 and later). `zabcheck validate` names the znodes.',
+    sentence="A newer leader logs a create2 within a multi as such. An older server abandons the multi there, and "
+    "logs that only at DEBUG.",
+    source="DataTree.processTxn",
+    reproduced_on=("3.8.0", "3.8.1"),
+    reason="the model has one release, and does not interpret transactions",
 )
 
 UNMODELED = (
@@ -72,10 +99,55 @@ UNMODELED = (
     FAILS_ON_ACL,
     BREAKS_ACL,
     UnmodeledBug(
+        name="restore-undone",
+        title="an election undoes the admin command restore",
+        affects="since 3.9.0",
+        harm=Harm.WRITE_LOST,
+        precondition="the admin command `restore`, then an election",
+        feature=Feature.ADMIN_SERVER,
+        action="stop all servers and copy the backup into place, instead of using `restore`",
+        trigger="An operator restores a backup with the admin command. At the next election, the servers return to "
+        "their former data, and lose all writes since the restore.",
+        sign='"Restored to a new database". `zabcheck validate` warns from that line on.',
+        sentence="The command replaces the database of ZooKeeperServer, but QuorumPeer votes and continues with the "
+        "old one.",
+        source="ZooKeeperServer.restoreFromSnapshot",
+        reproduced_on=("3.9.2", "3.9.6"),
+        reason="the model has no admin commands",
+    ),
+    TEARS_MULTI,
+    UnmodeledBug(
+        name="ZOOKEEPER-3644",
+        title="snapshot.trust.empty skips the transaction log",
+        affects="3.5.6",
+        harm=Harm.WRITE_LOST,
+        precondition="an upgrade from 3.4 without a snapshot, with snapshot.trust.empty=true",
+        trigger="A 3.4 server that has never saved a snapshot is upgraded, and starts without any of its data.",
+        sentence="With snapshot.trust.empty and no snapshot, startup saves an empty tree instead of replaying the log.",
+        source="FileTxnSnapLog.restore",
+        reason="the model has no upgrades",
+    ),
+    UnmodeledBug(
+        name="ZOOKEEPER-3701",
+        title="a server goes on after a failed TRUNC",
+        affects="up to 3.5.6",
+        harm=Harm.SERVERS_DIVERGE,
+        faults=(DISK_ERROR,),
+        precondition="a server that receives TRUNC, as after its log disk was full",
+        trigger="A server fails to truncate its log, and rejoins. It then saves no snapshot, and can restart with "
+        "other data than the ensemble has.",
+        sentence="An exception in TRUNC leaves the snapshot writer closed, and that writer ignores every later "
+        "snapshot.",
+        source="FileTxnSnapLog.truncateLog, FileSnap.serialize",
+        reason="the model's truncations never fail",
+    ),
+    UnmodeledBug(
         name="power-loss",
         title="some changes to files are never synced",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
+        faults=(POWER_LOSS,),
+        precondition="a restart, a TRUNC or a new epoch within the last 30 s",
         trigger="A server loses power within about 30 s of a restart, a TRUNC or a new epoch. It can then lack an "
         "acknowledged write, or have a discarded one.",
         sentence="A server syncs no log record that it finds at startup, no truncation, no snapshot except that of a "
@@ -90,6 +162,8 @@ UNMODELED = (
         title="a learner overwrites its only snapshot",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT, CRASH),
+        precondition="a TRUNC directly after a SNAP",
         trigger="A server that was synchronized by SNAP alone logs the next write, receives TRUNC, and is killed while "
         "it saves a snapshot. It restarts without the writes that only its snapshot had, and can serve or lead.",
         sign='"Truncating log", and then "Snapshotting" without "Snapshot taken". The next start reads an older '
@@ -105,6 +179,8 @@ UNMODELED = (
         title="a former leader's handler lowers acceptedEpoch",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT, CRASH),
+        precondition="a connection that stalls for longer than initLimit",
         trigger="A follower's connection stalls, for example in quorum SASL, until its leader has given up and joined "
         "a later epoch. That server then cannot restart, or establishes an epoch again and reuses its zxids.",
         sign='"Timeout while waiting for epoch from quorum", and at the next start "The accepted epoch, … is less '
@@ -120,6 +196,8 @@ UNMODELED = (
         title="a crash during TRUNC leaves a gap in the log",
         affects="since 3.4.0",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(DISCONNECT, CRASH),
+        precondition="uncommitted writes in several log files",
         trigger="A server whose uncommitted proposals span several log files is killed during TRUNC, and wins the "
         "next election. The ensemble commits the later proposals without the earlier ones.",
         sign='"Digests are not matching" at the first start after "Truncating log". `zabcheck validate` reports '
@@ -135,6 +213,8 @@ UNMODELED = (
         title="a read-only server serves uncommitted writes",
         affects="since 3.4.0",
         harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(DISCONNECT,),
+        precondition="-Dreadonlymode.enabled=true",
         trigger="With readonlymode.enabled, a server loses its quorum after it has logged a write that the others "
         "discard. Its clients can read that write until it rejoins.",
         sentence="A LOOKING server has applied its whole log to the tree that read-only mode serves.",
@@ -147,6 +227,8 @@ UNMODELED = (
         title="an observer of a follower misses a commit",
         affects="since 3.6.0",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="observerMasterPort, and writes while a follower joins",
+        feature=Feature.OBSERVER_MASTERS,
         trigger="With observerMasterPort, a follower joins while a write is outstanding. Its observers never receive "
         "that write.",
         sentence="A follower does not pass on the proposals that it received before it started its ObserverMaster.",
@@ -157,8 +239,10 @@ UNMODELED = (
     UnmodeledBug(
         name="ZOOKEEPER-4409",
         title="a closed socket kills a follower's log thread",
-        affects="3.7.0-3.8.6, 3.9.0-3.9.2",
+        affects="3.7.0-3.8.7, 3.9.0-3.9.2",
         harm=Harm.WRITE_LOST,
+        faults=(DISCONNECT,),
+        precondition="a follower that is logging writes",
         trigger="A follower loses its leader while it logs writes. Its log thread dies, which can leave a gap in "
         "its log.",
         sign="A NullPointerException in SendAckRequestProcessor.",
@@ -171,6 +255,9 @@ UNMODELED = (
         title="observers count toward an epoch's quorum",
         affects="3.4.0-3.4.12, 3.5.0-3.5.3",
         harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="an observer that connects to a new leader first",
+        feature=Feature.OBSERVERS,
         trigger="An observer connects to a new leader before a quorum of followers does.",
         sentence="A leader counts observers toward the quorums that choose and accept a new epoch.",
         source="Leader.getEpochToPropose, Leader.waitForEpochAck",
@@ -181,6 +268,8 @@ UNMODELED = (
         title="a SNAP has changes that are not yet logged",
         affects="3.4.0-3.5.4",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(CRASH,),
+        precondition="writes during a SNAP",
         trigger="A follower receives a snapshot while clients write, and the leader fails before the follower has "
         "logged those writes.",
         sentence="NEWLEADER is queued before the snapshot is serialized, so the follower saves a snapshot with "
@@ -193,6 +282,7 @@ UNMODELED = (
         title="a snapshot has only part of a multi",
         affects="3.4.0-3.5.4",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="a multi at the start of a snapshot, then a restart",
         trigger="A snapshot starts while a multi is being applied, and a server later loads that snapshot.",
         sentence="The last processed zxid advances after the first operation of a multi, so the remaining "
         "operations can be missing from the snapshot and are not replayed.",
@@ -204,6 +294,7 @@ UNMODELED = (
         title="a snapshot misses a change to a session",
         affects="up to 3.5.10",
         harm=Harm.SERVERS_DIVERGE,
+        precondition="a session that opens or closes at the start of a snapshot, then a restart",
         trigger="A snapshot starts while a session is created or closed. Servers then disagree on ephemeral znodes.",
         sentence="The last processed zxid advances before the session table changes.",
         source="ZooKeeperServer.processTxn",
@@ -215,6 +306,8 @@ UNMODELED = (
         title="a server without snapshots serves partial data",
         affects="up to 3.5.2",
         harm=Harm.SERVERS_DIVERGE,
+        faults=(DISK_ERROR,),
+        precondition="the loss of all snapshots of a server",
         trigger="A server restarts after all its snapshots were lost or emptied, and serves an incomplete data tree.",
         sentence="Without a snapshot, a server replays its remaining transaction logs onto an empty data tree.",
         source="FileTxnSnapLog.restore",
@@ -225,6 +318,7 @@ UNMODELED = (
         title="a check outside a multi corrupts the database",
         affects="3.4.0-3.8.4, 3.9.0-3.9.2",
         harm=Harm.SERVER_FAILS,
+        precondition="a client that sends a check outside a multi",
         trigger="A client sends a check operation outside a multi, which corrupts the database.",
         sentence="A lone check is proposed and logged as a transaction, although it is only valid inside a multi.",
         source="PrepRequestProcessor",
@@ -235,6 +329,7 @@ UNMODELED = (
         title="a missing ACL prevents loading a snapshot",
         affects="3.8.4, 3.9.2-3.9.3",
         harm=Harm.SERVER_FAILS,
+        precondition="a znode with a new ACL changed during a snapshot, then a restart",
         trigger="A znode with a new ACL is created and then changed during a snapshot, and a server later fails to "
         "load its database.",
         sign='The server exits at startup with "Failed to fetch acls".',
@@ -248,6 +343,8 @@ UNMODELED = (
         title="an empty transaction log prevents a restart",
         affects="up to 3.9.2",
         harm=Harm.SERVER_FAILS,
+        faults=(CRASH,),
+        precondition="a new transaction log",
         trigger="A server crashes or fills its disk just after it creates a transaction log, and cannot restart.",
         sign="An EOFException at startup, and a newest log file of 0 bytes.",
         sentence="Startup fails on a transaction log that has no header.",
@@ -259,6 +356,8 @@ UNMODELED = (
         title="a reconfig deadlocks the election",
         affects="3.5.0-3.5.2",
         harm=Harm.SERVER_FAILS,
+        precondition="a reconfig that restarts an election",
+        feature=Feature.RECONFIG,
         trigger="A reconfig makes a server restart its election.",
         sentence="Two threads deadlock while the election restarts.",
         reason=NO_LOCKS,
@@ -268,6 +367,7 @@ UNMODELED = (
         title="threads deadlock during synchronization",
         affects="3.5.0-3.5.4",
         harm=Harm.SERVER_FAILS,
+        precondition="an election connection during a synchronization",
         trigger="A server receives an election connection while it synchronizes with its leader.",
         sentence="Two threads deadlock during synchronization.",
         reason=NO_LOCKS,
@@ -275,8 +375,9 @@ UNMODELED = (
     UnmodeledBug(
         name="ZOOKEEPER-4708",
         title="an unresolved address is taken for a new one",
-        affects="3.5.0-3.9.5",
+        affects="3.5.0-3.9.6",
         harm=Harm.NO_LEADER,
+        precondition="a host name that fails to resolve",
         trigger="A server is elected after its own host name failed to resolve.",
         sentence="A leader mistakes its unresolved address for a new one.",
         reason="the model has no name resolution",
@@ -286,6 +387,7 @@ UNMODELED = (
         title="/zookeeper/config keeps the old server list",
         affects="3.5.0-3.5.3",
         harm=Harm.STALE_READ,
+        precondition="a membership change by rolling restart",
         trigger="The membership is changed by a rolling restart.",
         sentence="/zookeeper/config keeps the old server list.",
         reason="the model has no znodes",

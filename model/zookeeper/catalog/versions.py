@@ -9,8 +9,8 @@ from functools import cache
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
 
-# The latest patch number of each release line. Every release since 3.4.0 is covered.
-LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 6, "3.9": 5}
+# The last cataloged patch of each release line. Later releases may exist.
+LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 7, "3.9": 6}
 # Pseudo-releases: the development branch, and that branch with all known bugs fixed.
 MASTER, FIXED = "master", "fixed"
 # Former names, which older gate files and reports still contain.
@@ -18,6 +18,7 @@ RELEASE_ALIASES = {"mended": FIXED}
 NUMBERED_RELEASES = tuple(
     f"{line}.{patch}" for line, last in LATEST_PATCH.items() for patch in range(last + 1)
 )
+NEWEST_RELEASE = NUMBERED_RELEASES[-1]
 # Every valid value of --release, oldest first.
 RELEASE_NAMES = (*NUMBERED_RELEASES, MASTER, FIXED)
 
@@ -26,7 +27,7 @@ def resolve_release(version: str) -> tuple[str, str]:
     """Map a version string to a name in `RELEASE_NAMES`; also return a note on the substitution, or ``""``.
 
     Vendor builds and release candidates (``3.8.4-cdh7``, ``v3.9.5-rc1``) map to their base release. An unknown
-    patch maps to the latest patch of its line, and a later 3.x line to ``master``.
+    patch maps to the last cataloged one of its line, and a later 3.x line to ``master``.
 
     Raises:
         UsageError: the string is not a version, or its release line is not covered.
