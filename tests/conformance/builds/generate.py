@@ -116,6 +116,24 @@ def snapshot_uncommitted_write(run):
 
 
 @schedule(
+    *("trunc-after-snap", "first-write", "divergence", "P2"),
+    release="3.9.5",
+    timeouts=1,
+    transactions=3,
+    crashes=2,
+)
+def log_first_write_after_snap(run):
+    """Only a follower that has just received a SNAP logs a write. It rejoins after the others discarded the write."""
+    strand_write(run, 3, 2)
+    establish(run, 2, 1)
+    commit_write(run, 2)
+    run.take("join(3, 2)")
+    run.drain()
+    run.take("leader_process_request(2)", "learner_process_proposal(3, 2)", "log_thread_write(3)")
+    run.take("crash(3)", "crash(2)", "learner_notice_end(1, 2)", "restart(2)")
+
+
+@schedule(
     *("overwritten-snapshot", "elected-after-snap", "lost-write", "P1s"),
     release="3.9.5",
     timeouts=2,
@@ -210,6 +228,21 @@ def crash_after_writing_epoch(run):
     run.until("learner_process_newleader(1, 3)")
     run.sync_through(1, Sync.EPOCH)
     run.take("crash(1)", "crash(3)", "restart(1)")
+
+
+@schedule("unapplied-diff", "leader-crash", "lost-write", "P1s", release="3.8.0", timeouts=1)
+def lose_leader_before_uptodate(run):
+    """A follower logs a DIFF with a committed write and writes currentEpoch. Its leader crashes before UPTODATE."""
+    establish(run, 3, 2)
+    commit_write(run, 3)
+    end_epoch(run, 3, 2)
+    run.take("elect(3, (1, 3))")
+    run.until("learner_process_newleader(1, 3)")
+    run.sync_through(1, Sync.ACK_NEWLEADER)
+    run.start_trigger()
+    # Since ZOOKEEPER-4785, the DIFF is in the log by now, and a build skips this step.
+    run.take("log_thread_write(1)")
+    run.take("crash(3)", "learner_notice_end(1, 3)")
 
 
 @schedule(

@@ -8,6 +8,7 @@ from tests.conformance.builds.script import Script
 from zabcheck.checker import UsageError
 from zabcheck.conformance.builds.judges import JUDGES
 from zabcheck.conformance.builds.schedule import load_schedules, replay_on_model
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 
 SCHEDULES = load_schedules()
@@ -55,6 +56,19 @@ def test_model_recovers_from_a_liveness_schedule_once_the_bug_is_fixed(bug):
         run.try_take(step)
     assert run.steps[-1] == schedule.steps[-1]
     assert not violates(run, schedule.violates)
+
+
+@pytest.mark.parametrize("bug", ["unapplied-diff", "trunc-after-snap"])
+@pytest.mark.parametrize("has_bug", [True, False])
+def test_schedule_needs_its_bug_and_no_other(bug, has_bug):
+    (schedule,) = (schedule for schedule in SCHEDULES if schedule.bug == bug)
+    changed = tuple(find_bug(bug).switches.items()) if has_bug else ()
+    run = Script(schedule.options | {"release": "fixed", "changed": changed}, schedule.violates)
+    for step in schedule.steps:
+        run.try_take(step)
+    assert run.steps[-1] == schedule.steps[-1]
+    run.recover()
+    assert violates(run, schedule.violates) == has_bug
 
 
 def test_schedules_cover_twelve_bugs_and_both_variants_of_the_lost_write():
