@@ -293,6 +293,8 @@ BUG: Keys = (
     "harm",
     "trigger",
     "sign",
+    *("faults", "precondition", "feature", "requirements", JsonKey("action", attribute="advice")),
+    *("fixed_in", "is_open", "url", "harms_data", "affected", "history", "aliases"),
 )
 
 # reports/diagram/data.py, as embedded in HTML reports for page.js

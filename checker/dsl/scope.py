@@ -10,6 +10,8 @@ from zabcheck.checker.errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
+    from zabcheck.checker.dsl.report_data import Remark
+
 
 def option(
     default: int | str,
@@ -18,16 +20,16 @@ def option(
     minimum: int = 0,
     maximum: int | None = None,
     choices: tuple[str, ...] = (),
-    known: Callable[[str], tuple[str, str]] | None = None,
+    known: Callable[[str], tuple[str, str | Remark]] | None = None,
     minor: bool = False,
     formerly: int | str | None = None,
 ) -> Any:
     """Declare a scope field that the command line offers as an option.
 
     The value is an integer between ``minimum`` and ``maximum``, or one of ``choices``. ``known`` resolves aliases of
-    the choices: it returns the choice and a remark (or ``""``), or raises `UsageError`. The summary of a result lists
-    a ``minor`` option only if it differs from its default. Checkpoints and traces that were stored before the option
-    existed use the value ``formerly``, if it is given, and otherwise the default.
+    the choices: it returns the choice and a note, a `Remark` that warns, or ``""``; or it raises `UsageError`. The
+    summary of a result lists a ``minor`` option only if it differs from its default. Checkpoints and traces that were
+    stored before the option existed use the value ``formerly``, if it is given, and otherwise the default.
     """
     metadata = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
     return dataclasses.field(default=default, metadata=metadata | {"minor": minor, "formerly": formerly})
@@ -65,7 +67,9 @@ def list_options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
     return tuple(f for f in dataclasses.fields(scope) if "help" in f.metadata)
 
 
-def resolve_choice_aliases(scope: type, given: Mapping[str, Any]) -> tuple[dict[str, Any], list[str]]:
+def resolve_choice_aliases(
+    scope: type, given: Mapping[str, Any]
+) -> tuple[dict[str, Any], list[str | Remark]]:
     """Return ``given`` with aliases replaced by the choices that they stand for, and the remarks on those aliases."""
     resolved, remarks = dict(given), []
     for f in list_options(scope):

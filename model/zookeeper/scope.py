@@ -18,7 +18,7 @@ from zabcheck.model.zookeeper.catalog.revisions import (
     collect_features,
     collect_former_switches,
 )
-from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, resolve_release
+from zabcheck.model.zookeeper.catalog.versions import FIXED, FORMERLY_TREATED_AS, RELEASE_NAMES, match_release
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Mapping
@@ -119,7 +119,7 @@ class Scope:
         DEFAULT_RELEASE,
         f"ZooKeeper release to model, or {FIXED} for the model with every known remedy; see `zabcheck releases`",
         choices=RELEASE_NAMES,
-        known=resolve_release,
+        known=match_release,
     )
     start: str = option(
         "cold",
@@ -159,6 +159,11 @@ class Scope:
         """The release's switches, with the overrides in ``changed``."""
         changed: dict[str, Any] = {**self.former_switches, **dict(self.changed)}
         return replace(RELEASE_SWITCHES[self.release], **changed)
+
+    @property
+    def former_choices(self) -> dict[str, str]:
+        """The values that an older checkpoint of the same command can have for these options."""
+        return {"release": FORMERLY_TREATED_AS[self.release]} if self.release in FORMERLY_TREATED_AS else {}
 
     @property
     def former_switches(self) -> dict[str, Any]:

@@ -1,142 +1,211 @@
-"""Output of ``zabcheck releases`` and ``zabcheck bugs``: affected releases, symptoms and fixes.
+"""Lists of known bugs: ``zabcheck bugs``, ``zabcheck releases``, and ``zabcheck check --release R --quorum FILE``.
 
-The functions take the commands' JSON objects, so that text and JSON have one source. Only ``harm`` differs: it holds
-the label for text instead of the enumerated value.
+The functions take the commands' JSON objects, so that text and JSON have one source.
 """
 
 from __future__ import annotations
 
 from itertools import groupby
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.model.zookeeper.catalog.bugs import UNMODELED_BUGS
+from zabcheck.model.zookeeper.catalog.defects import HARM_LABELS, NO_ACTION
+from zabcheck.model.zookeeper.catalog.releases import compare_with_newest
+from zabcheck.model.zookeeper.catalog.unmodeled_bugs import TEARS_MULTI
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
+from zabcheck.reports import json_keys
+from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.reports.tty.console import print_heading, print_with_prefix, print_wrapped
-from zabcheck.reports.tty.summary import Field, print_fields, print_next_commands
+from zabcheck.reports.tty.console import print_heading, print_wrapped
+from zabcheck.reports.tty.summary import Field, Summary, label_warnings, print_fields, print_next_commands
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from rich.console import Console
 
+    from zabcheck.model.zookeeper.catalog.defects import Bug
+    from zabcheck.model.zookeeper.catalog.releases import Upgrade
+    from zabcheck.traces.results.release_check import ReleaseCheck
+
     JsonObject = Mapping[str, Any]
 
 DATA_HARM_PHRASE = "lose or corrupt data"
 CATALOG_NOTE = Field(
     "Note",
-    "the catalog covers selected bugs in election, replication, recovery and reconfiguration, not every ZooKeeper "
-    "bug; it omits security, client and performance issues",
+    f"* is not modeled. The catalog ends at {NEWEST_RELEASE}, and has selected consensus bugs, not every ZooKeeper bug",
 )
 # Fields and commands share one column.
 LABEL_WIDTH = len("Reproduce")
 # The other bugs are only named, so that `zabcheck bugs` fits one screen.
-MAX_BUG_ROWS = 12
+MAX_BUG_ROWS = 8
+MAX_UPGRADE_NAMES = 3
 
 
-def print_release(
-    console: Console, release: JsonObject, unmodeled: Sequence[JsonObject] = (), added: Sequence[str] = ()
-) -> None:
-    """Print the summary of a ZooKeeper release, each of its modeled bugs, and a list of the ``unmodeled`` ones.
-
-    ``added`` names the unmodeled bugs that the recommended upgrade introduces.
-    """
-    bugs = release["known_bugs"]
-    print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
-    print_fields(
-        console, (_describe_upgrade(release, added), CATALOG_NOTE) if bugs else (CATALOG_NOTE,), LABEL_WIDTH
-    )
-    for bug in bugs:
-        console.print()
-        _print_bug_overview(console, bug)
-    if unmodeled:
-        print_heading(console, "Not modeled")
-    for bug in unmodeled:
-        line = Text(bug["name"], style="cyan").append(f"  {bug['harm']}; {bug['remedy']}", style="dim")
-        print_wrapped(console, line, hanging=2)
-    if bugs:
-        console.print()
-        commands = (("Details", f"zabcheck bugs {bugs[0]['name']}"), ("Reproduce", bugs[0]["command"]))
-        print_next_commands(console, commands)
+def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
+    """Return the JSON description of a bug, with the command that reproduces it and the remedy for ``release``."""
+    not_modeled = UNMODELED_BUGS.get(bug.name, "")
+    return serialize(bug, json_keys.BUG) | {
+        "affects": f"{bug.affects} (open)" if bug.is_open else bug.affects,
+        "remedy": bug.describe_fix(release),
+        "command": "" if not_modeled else f"zabcheck check zookeeper --bug {bug.name}",
+        "not_modeled": not_modeled,
+    }
 
 
-def summarize_release(release: JsonObject) -> str:
-    """Return a sentence that counts a release's known bugs."""
-    name, bugs = release["name"], release["known_bugs"]
-    if not bugs:
-        return f"'{name}' is not a ZooKeeper release. It is the model with every known remedy."
-    data_bug_count = sum(bug["harms_data"] for bug in bugs)
-    others = len(release.get("unmodeled_bugs", ()))
-    return (
-        f"ZooKeeper {name} has {format_count(len(bugs), 'modeled bug')}, "
-        f"of which {data_bug_count} can {DATA_HARM_PHRASE}."
-        + (
-            f" The catalog lists {others} more that {'is' if others == 1 else 'are'} not modeled."
-            if others
-            else ""
-        )
-    )
+def serialize_upgrade(upgrade: Upgrade | None) -> dict[str, Any] | None:
+    if upgrade is None:
+        return None
+    fixes, adds = ([bug.name for bug in bugs] for bugs in (upgrade.fixes, upgrade.adds))
+    return {"release": upgrade.release, "fixes": fixes, "adds": adds}
 
 
-def _describe_upgrade(release: JsonObject, added: Sequence[str]) -> Field:
-    """Return the line that names the first release with all available fixes."""
-    bugs, upgrade = release["known_bugs"], release["upgrade_to"]
-    if not upgrade:
-        return Field("Upgrade", "no later release fixes any of the modeled bugs")
-    open_count = sum(bug["is_open"] for bug in bugs)
-    fixed_count = len(bugs) - open_count
-    text = f"{upgrade} fixes {fixed_count} of the modeled bugs; the other {open_count} are still open"
-    return Field("Upgrade", f"{text}. It adds {join_with_and(added)} (not modeled)" if added else text)
+def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
+    """Return the keys that the check of a release adds to the result JSON."""
+    bugs = [
+        describe_bug(each.bug, result.release) | {"status": each.status, "exclusion": each.exclusion}
+        for each in result.exposures
+    ]
+    return {"all_bugs": bugs, "upgrade": serialize_upgrade(result.upgrade)}
 
 
-def print_bug_list(
-    console: Console, release: str, current: Sequence[JsonObject], others: Sequence[JsonObject], *, full: bool
-) -> None:
-    """Print the ``current`` bugs, which affect ``release``, and if ``full`` the ``others``. Both are sorted by harm."""
-    if full:
-        _print_bug_table(console, f"Bugs in ZooKeeper {release}, most severe first", current)
-        console.print()
-        _print_bug_table(console, "Bugs in earlier releases, and the fixes", others, shows_fixes=True)
-    else:
-        heading = f"Bugs in ZooKeeper {release} that can {DATA_HARM_PHRASE}, most severe first"
-        rows = [bug for bug in current if bug["harms_data"]][:MAX_BUG_ROWS]
-        _print_bug_table(console, heading, rows, shows_harms=False)
-        for harm, group in groupby((bug for bug in current if bug not in rows), lambda bug: bug["harm"]):
-            names = Text(", ".join(map(_mark_name, group)), style="cyan")
-            print_wrapped(
-                console, Text.assemble((f"{harm.capitalize()}: ", "bold"), names), indent=0, hanging=2
-            )
-    note = (
-        "The catalog has selected consensus bugs, not every ZooKeeper bug. zabcheck found those without a "
-        "JIRA number; this project has not reported them. * Not modeled."
-    )
-    more = "" if full else f", or `zabcheck bugs --all` for {len(others)} more"
-    for line in (note, f"Run `zabcheck bugs NAME` for details{more}."):
-        print_wrapped(console, Text(line, style="dim"), indent=0)
+def label_harm(bug: JsonObject) -> str:
+    return str(HARM_LABELS.get(bug["harm"], bug["harm"]))
 
 
 def _mark_name(bug: JsonObject) -> str:
     return f"{bug['name']}{'*' if bug['not_modeled'] else ''}"
 
 
-def _print_bug_table(
-    console: Console,
-    heading: str,
-    bugs: Sequence[JsonObject],
-    *,
-    shows_harms: bool = True,
-    shows_fixes: bool = False,
+def _print_row(console: Console, bug: JsonObject, *notes: str) -> None:
+    text = "; ".join(filter(None, (label_harm(bug), *notes)))
+    print_wrapped(console, Text.assemble((_mark_name(bug), "bold cyan"), f"  {text}"), indent=0, hanging=2)
+
+
+def _print_names(console: Console, bugs: Sequence[JsonObject]) -> None:
+    """Name the sorted ``bugs``, with one paragraph per harm."""
+    for harm, group in groupby(bugs, label_harm):
+        names = Text(", ".join(map(_mark_name, group)), style="cyan")
+        print_wrapped(console, Text.assemble((f"{harm.capitalize()}: ", "bold"), names), indent=0, hanging=2)
+
+
+def _print_advice(console: Console, bugs: Sequence[JsonObject]) -> None:
+    """Print what each data bug needs and what to do, and name the other bugs."""
+    count = _count_data_bugs(bugs)
+    for bug in bugs[:count]:
+        status = bug.get("status") or bug["remedy"] * (not bug["is_open"])
+        has_action = bug["action"] != NO_ACTION
+        _print_row(console, bug, status, f"action: {NO_ACTION}" * (not has_action))
+        print_fields(console, _list_advice(bug)[: 1 + has_action], len("Action"))
+    _print_names(console, bugs[count:])
+
+
+def _list_advice(bug: JsonObject) -> tuple[Field, Field]:
+    return Field("Needs", bug["requirements"]), Field("Action", bug["action"])
+
+
+def _count_data_bugs(bugs: Sequence[JsonObject]) -> int:
+    return sum(bug["harms_data"] for bug in bugs)
+
+
+def _describe_upgrade(upgrade: Upgrade | None) -> Field:
+    """Return the line that says what the newest cataloged release fixes and what it adds."""
+    if upgrade is None:
+        return Field(
+            "Upgrade", f"no later release up to {NEWEST_RELEASE}, where the catalog ends, fixes one of these"
+        )
+    text = f"{upgrade.release} fixes {_name_worst(upgrade.fixes)}. It adds {_name_worst(upgrade.adds)}"
+    return Field(
+        "Upgrade", text + f". Read {TEARS_MULTI.name} before upgrading" * (TEARS_MULTI in upgrade.fixes)
+    )
+
+
+def _name_worst(bugs: Sequence[Bug]) -> str:
+    names = [
+        f"{bug.name} ({bug.harm.label}{' without a fault' * (not bug.faults)})"
+        for bug in bugs[:MAX_UPGRADE_NAMES]
+    ]
+    more = [f"{len(bugs) - len(names)} more"] * (len(bugs) > len(names))
+    return join_with_and([*names, *more]) or "no cataloged bug"
+
+
+def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, str]] = ()) -> Summary:
+    """Return the screen for a release and a zoo.cfg: the bugs that the file does not exclude, the worst first."""
+    records = serialize_release_check(result)["all_bugs"]
+    bugs = [bug for bug in records if bug["status"] != "excluded"]
+    excluded = sorted((bug for bug in records if bug not in bugs), key=itemgetter("exclusion"))
+    reasons = [
+        f"{names[0] if len(names) == 1 else format_count(len(names), 'bug')} because {reason}"
+        for reason, group in groupby(excluded, itemgetter("exclusion"))
+        if (names := [bug["name"] for bug in group])
+    ]
+    exclusions = f"{join_with_and(reasons)}, if all servers have these settings" if reasons else "no bug"
+    finding = " can lose a committed write" if result.trace else f": {result.reason}"
+    count = f"{format_count(_count_data_bugs(bugs), 'known bug')} can {DATA_HARM_PHRASE}, listed worst first"
+    legend = '"replayed" has a counterexample on the model of this ensemble; "may apply" is not ruled out'
+    return Summary(
+        result.verdict,
+        f"{result.subject}{finding}",
+        (
+            *label_warnings(result.warnings),
+            *((Field("Bugs", count), _describe_upgrade(result.upgrade)) if bugs else ()),
+        ),
+        lambda console: _print_advice(console, bugs),
+        (Field("Excluded", exclusions), Field("Status", legend), CATALOG_NOTE),
+        next_commands=(*[("Details", f"zabcheck bugs {bug['name']}") for bug in bugs[:1]], *commands),
+        warnings=result.warnings,
+    )
+
+
+def print_release(
+    console: Console, release: JsonObject, unmodeled: Sequence[JsonObject] = (), added: Sequence[str] = ()
 ) -> None:
+    """Print the known bugs of a release, and what an upgrade changes. The last two arguments are deprecated."""
+    del added
+    bugs = release.get("all_bugs") or [*release["known_bugs"], *unmodeled]
+    print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
+    upgrade = [_describe_upgrade(compare_with_newest(release["name"]))] if bugs else []
+    print_fields(console, (*label_warnings(release.get("remarks", ())), *upgrade), LABEL_WIDTH)
+    _print_advice(console, bugs)
+    print_fields(console, (CATALOG_NOTE,), LABEL_WIDTH)
+    if bugs:
+        own = f"zabcheck check --release {release['name']} --quorum zoo.cfg"
+        commands = (("Details", f"zabcheck bugs {bugs[0]['name']}"), ("Narrow", own))
+        print_next_commands(console, commands, LABEL_WIDTH)
+
+
+def summarize_release(release: JsonObject) -> str:
+    """Return a sentence that counts a release's known bugs."""
+    name, bugs = release["name"], release.get("all_bugs", release["known_bugs"])
+    if not bugs:
+        return f"'{name}' is not a ZooKeeper release. It is the model with every known remedy."
+    count = format_count(len(bugs), "known bug")
+    return f"ZooKeeper {name} has {count}, of which {_count_data_bugs(bugs)} can {DATA_HARM_PHRASE}."
+
+
+def print_bug_list(
+    console: Console, release: str, current: Sequence[JsonObject], others: Sequence[JsonObject], *, full: bool
+) -> None:
+    """Print the ``current`` bugs, which affect ``release``, and if ``full`` the ``others``. Both are sorted."""
+    heading = f"Bugs in ZooKeeper {release}, the newest cataloged release, worst first"
     print_wrapped(console, Text(heading, style="bold"), indent=0)
-    names = {bug["name"]: _mark_name(bug) for bug in bugs}
-    name_width, title_width = max(map(len, names.values())), max(len(bug["title"]) for bug in bugs)
-    for harm, group in groupby(bugs, key=lambda bug: bug["harm"]):
-        if shows_harms:
-            print_wrapped(console, Text(harm.capitalize(), style="bold"), indent=0)
-        for bug in group:
-            fixes = ", ".join(bug["fixed_in"]) if shows_fixes else ""
-            name = Text(f"{names[bug['name']]:<{name_width}}  ", style="cyan")
-            print_with_prefix(console, name, Text(f"{bug['title']:<{title_width}}  {fixes}".rstrip()))
+    count = len(current) if full else MAX_BUG_ROWS
+    for bug in current[:count]:
+        _print_row(console, bug, bug["title"])
+    _print_names(console, current[count:])
+    if full:
+        print_heading(console, "Bugs in earlier releases")
+        for bug in others:
+            _print_row(console, bug, bug["title"], bug["remedy"])
+    more = "" if full else f", or `zabcheck bugs --all` for {len(others)} more"
+    note = (
+        "* Not modeled. The catalog has selected consensus bugs, not every ZooKeeper bug. zabcheck found those without "
+        f"a JIRA number; this project has not reported them. Run `zabcheck bugs NAME` for details{more}."
+    )
+    print_wrapped(console, Text(note, style="dim"), indent=0)
 
 
 def print_bug_details(console: Console, bugs: Sequence[JsonObject]) -> None:
@@ -149,7 +218,9 @@ def print_bug_details(console: Console, bugs: Sequence[JsonObject]) -> None:
 
 def print_bug(console: Console, bug: JsonObject) -> None:
     """Print one bug's symptoms, cause and affected releases, and the command that reproduces it."""
-    _print_bug_overview(console, bug)
+    _print_row(console, bug, bug["remedy"])
+    symptoms = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
+    print_fields(console, (*_list_advice(bug), *symptoms), LABEL_WIDTH)
     if bug["url"]:
         status = (Field("Affects", bug["affected"]), Field("Issue", bug["url"]))
     else:
@@ -167,42 +238,30 @@ def print_bug(console: Console, bug: JsonObject) -> None:
         print_next_commands(console, (("Reproduce", bug["command"]),))
 
 
-def _print_bug_overview(console: Console, bug: JsonObject) -> None:
-    title = Text(bug["name"], style="bold cyan").append(
-        f"  {bug['harm']}; {bug['remedy']}", style="not bold default"
-    )
-    print_wrapped(console, title, indent=0, hanging=4)
-    fields = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
-    print_fields(console, fields, LABEL_WIDTH)
-
-
 def print_release_table(
     console: Console, releases: Sequence[JsonObject], bugs: Mapping[str, Sequence[JsonObject]]
 ) -> None:
-    """Print each release's bug counts and upgrade target. Consecutive releases with equal rows are merged."""
-    best = next(release["name"] for release in releases if release["upgrade_to"] is None)
-    headline = f"ZooKeeper {best} and later have every released fix for the modeled bugs."
+    """Print the bug counts of each release line, and what an upgrade changes."""
+    headline = f"Known bugs by release, and the data bugs that an upgrade to {NEWEST_RELEASE} fixes and adds"
     print_wrapped(console, Text(headline, style="bold"), indent=0)
-    print_wrapped(
-        console, Text(f"{'Release':<20}{'Bugs':<8}{'Data bugs':<13}Upgrade to", style="dim"), indent=0
-    )
-
-    def summarize_row(release: JsonObject) -> tuple[str, int, int, str]:
-        release_bugs = bugs[release["name"]]
-        series = release["name"].rpartition(".")[0] or release["name"]
-        return (
-            series,
-            len(release_bugs),
-            sum(bug["harms_data"] for bug in release_bugs),
-            release["upgrade_to"] or "",
+    layout = "{:<17}{:<10}{:<11}{:<10}{:<9}{}"
+    heading = layout.format("Release", "Bugs", "Data bugs", "Fixes", "Adds", "Worst added bug")
+    print_wrapped(console, Text(heading, style="dim"), indent=0)
+    rows: dict[tuple[str, str], list[tuple[str | int, ...]]] = {}
+    for name in (release["name"] for release in releases):
+        upgrade = compare_with_newest(name)
+        fixes, adds = (
+            [bug.name for bug in each if bug.harms_data] for each in (upgrade or (name, [], []))[1:]
         )
-
-    for (_, bug_count, data_bug_count, upgrade), group in groupby(releases, key=summarize_row):
-        names = [release["name"] for release in group]
-        span = " to ".join(dict.fromkeys((names[0], names[-1])))
-        print_wrapped(console, Text(f"{span:<20}{bug_count:<8}{data_bug_count:<13}{upgrade}"), indent=0)
+        counts = len(bugs[name]), _count_data_bugs(bugs[name]), len(fixes), len(adds)
+        rows.setdefault((name.rpartition(".")[0] or name, "".join(adds[:1])), []).append((name, *counts))
+    for (_, worst), group in rows.items():
+        names, *columns = zip(*group, strict=True)
+        ends = ((names[0], names[-1]), *((min(column), max(column)) for column in columns))
+        cells = (" to ".join(map(str, dict.fromkeys(pair))) for pair in ends)
+        print_wrapped(console, Text(layout.format(*cells, worst)), indent=0)
     note = (
-        "Counts cover modeled consensus bugs, not every ZooKeeper bug. "
+        "Counts cover selected consensus bugs, not every ZooKeeper bug. "
         f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model."
     )
     print_fields(console, (Field("Note", note),), len("Details"))

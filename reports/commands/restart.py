@@ -133,7 +133,8 @@ def _list_caveats(result: RestartCheck) -> Iterator[Field]:
     is_undecided = result.verdict == "violated" and not (plan and plan.doubts)
     fields = {
         "Undecided": describe_doubts(restart.limitations, restart.disks) if is_undecided else "",
-        "Input": "; ".join(restart.notes),
+        "Warning": "; ".join(result.warnings),
+        "Input": "; ".join(note for note in restart.notes if note not in result.warnings),
         "Not covered": "; ".join(result.unmodeled_settings),
         "Assumes": "; ".join(own),
         "Bounds": "; ".join(each for each in result.assumptions if each not in own),

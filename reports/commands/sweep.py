@@ -72,8 +72,13 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     first = next(row for row in rows if row.verdict == worst)
     found = (row.result.copy_warning for row in rows if row.result and row.result.copy_warning)
     warnings = tuple({warning.where: str(warning) for warning in found}.values())
-    passes = (row.result for row in rows if row.result and row.verdict == "holds")
-    limits = (Field(*caveat) for result in passes for caveat in result.caveats)
+    results = [row.result for row in rows if row.result]
+    limits = (
+        Field(*caveat)
+        for result in results
+        for caveat in result.caveats
+        if result.verdict == "holds" or caveat.text in result.warnings
+    )
     return Summary(
         worst,
         f"{model} with {format_count(len(rows), 'combination')} of bounds: {totals}{suffix}",

@@ -16,7 +16,7 @@ def list_caveats(outcome: Outcome) -> tuple[Caveat, ...]:
     """Return the lines of the report that qualify its status, and the guarantees that lack evidence."""
     diagnosis, state = list_status_fields(outcome)
     fields = (
-        *(("Warning", text) for text in outcome.assumptions),
+        *(("Warning", text) for text in (*outcome.assumptions, *outcome.warnings)),
         *diagnosis,
         *state,
         *(("Not covered", text) for text in outcome.not_covered),

@@ -10,6 +10,7 @@ import pytest
 
 from tests.traces.outages import write
 from zabcheck import validate
+from zabcheck.model.zookeeper.catalog.bugs import Harm
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -22,14 +23,31 @@ def test_release_lists_its_bugs_and_the_upgrade(zabcheck, golden_output) -> None
     golden_output(outcome)
     (listed,) = json.loads(zabcheck("releases", "3.8.3", "--json", "-").out)
     assert (listed["name"], listed["same_as"], listed["upgrade_to"]) == ("3.8.3", "3.8.0", "3.9.4")
-    assert [bug["name"] for bug in listed["known_bugs"]] == re.findall(
-        r"^(\S+-\S+)  ", outcome.out, re.MULTILINE
-    )
+    rows = re.findall(r"^([\w-]+)\*?  ([\w ]+)", outcome.out, re.MULTILINE)
+    data_bugs = [bug for bug in listed["all_bugs"] if bug["harms_data"]]
+    assert rows == [(bug["name"], Harm(bug["harm"]).label) for bug in data_bugs]
     assert {bug["name"] for bug in listed["known_bugs"]} == set(listed["bugs"])
+    assert {bug["name"] for bug in listed["all_bugs"]} == {*listed["bugs"], *listed["unmodeled_bugs"]}
+
+
+@pytest.mark.parametrize("release", ["3.4.14", "3.6.4", "3.8.4", "3.9.3"])
+def test_upgrade_advice_says_what_it_fixes_and_adds(zabcheck, release: str) -> None:
+    old, new = (json.loads(zabcheck("releases", name, "--json", "-").out)[0] for name in (release, "3.9.6"))
+    before, after = ({*each["bugs"], *each["unmodeled_bugs"]} for each in (old, new))
+    assert (set(old["upgrade"]["fixes"]), set(old["upgrade"]["adds"])) == (before - after, after - before)
+    assert "It adds replay-unlinks-znode (lost write without a fault)" in " ".join(
+        zabcheck("releases", release).out.split()
+    )
+
+
+def test_the_loss_without_a_fault_is_the_first_row(zabcheck) -> None:
+    for arguments in (("bugs",), ("releases", "3.9.5"), ("releases", "3.8.7")):
+        rows = re.findall(r"^[\w-]+\*?  [\w ]+", zabcheck(*arguments).out, re.MULTILINE)
+        assert rows[0] == "replay-unlinks-znode*  lost write"
 
 
 @pytest.mark.slow
-def test_newer_release_is_treated_as_the_latest_known(zabcheck, golden_output) -> None:
+def test_newer_release_is_treated_as_the_last_cataloged_one(zabcheck, golden_output) -> None:
     golden_output(zabcheck("releases", "3.9.7"))
     golden_output(zabcheck("releases", "mended"))
 
@@ -70,15 +88,14 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
 
 
 def list_rows(text: str) -> list[str]:
-    """Return the first word of each indented line, so that a wrapped row shows as an unknown name."""
-    return sorted(re.findall(r"^ +([^\s*]+)", text, re.MULTILINE))
+    return sorted(re.findall(r"^([\w-]+)\*?  ", text, re.MULTILINE))
 
 
-def test_lists_the_bugs_of_the_latest_release_on_one_screen(zabcheck, golden) -> None:
+def test_lists_the_bugs_of_the_newest_cataloged_release_on_one_screen(zabcheck, golden) -> None:
     text = zabcheck("bugs").out
     golden(text)
-    (release,) = json.loads(zabcheck("releases", "3.9.5", "--json", "-").out)
-    names = re.findall(r"(?:^  |[:,] )(\w+-[\w-]+)", text, re.MULTILINE)
+    (release,) = json.loads(zabcheck("releases", "3.9.6", "--json", "-").out)
+    names = re.findall(r"(?:^|^  |[:,] )(\w+-[\w-]+)", text, re.MULTILINE)
     assert sorted(names) == sorted(release["bugs"] + release["unmodeled_bugs"])
     assert len(text.splitlines()) < 24
 

@@ -68,7 +68,9 @@ def explain(
     validator, own = next(view for view in views if view.outcome.incident is outcome.incident)
     facts = _collect_facts(outcome, recording, validator)
     outcome = replace(
-        outcome, unmodeled_settings=tuple(recording.list_unmodeled_settings(validator.final_histories))
+        outcome,
+        warnings=recording.warnings,
+        unmodeled_settings=tuple(recording.list_unmodeled_settings(validator.final_histories)),
     )
     has_read_disks = may_read and not is_live
     unfinished = "the data directories were not read in full"

@@ -34,7 +34,7 @@ from zabcheck.model.zookeeper.catalog.unmodeled_settings import (
     UnmodeledSetting,
     find_unmodeled_settings,
 )
-from zabcheck.model.zookeeper.catalog.versions import resolve_release, version_key
+from zabcheck.model.zookeeper.catalog.versions import match_release, version_key
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import (
     Configured,
@@ -79,6 +79,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.checker.diagnostics import StopReason
+    from zabcheck.checker.dsl.report_data import Remark
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base, TreeFault
@@ -138,6 +139,7 @@ class OpenRecording:
     stored_tree_faults: frozenset[TreeFault] = frozenset()
     has_unfinished_copy: bool = False  # see `name_unfinished`
     earlier_archive: Archive | None = None
+    warnings: tuple[str, ...] = ()  # the notes that every front end shows
 
     @property
     def log_counts(self) -> dict[int, int]:
@@ -412,7 +414,8 @@ def open_recording(
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     headers = list(filter(None, map(_read_header, files.event_files)))
     header = next(iter(headers), None)
-    is_release_given, release = bool(release), _resolve_release(files, header, release, notes)
+    is_release_given, (release, remark) = bool(release), _resolve_release(files, header, release)
+    notes += [str(remark)] if remark else []
     try:
         membership = infer_members(files, header, ensemble, release, notes)
     except UsageError as error:
@@ -455,6 +458,7 @@ def open_recording(
         has_unfinished_copy=bool(unfinished),
         earlier_archive=archive,
         is_config_given=configuration is not None,
+        warnings=() if isinstance(remark, str) else (remark.text,),
         is_one_ensemble=is_one_ensemble,
         removed_servers=in_force.removed if in_force else {},
         stored_tree_faults=frozenset(fault for each in headers for fault in each.tree_faults),
@@ -511,19 +515,16 @@ def _read_header(source: Source) -> Recording | None:
 
 
 def _resolve_release(
-    files: DiscoveredFiles, header: Recording | None, release: str | None, notes: list[str]
-) -> str | None:
-    """Return the given release, else that of the logs or the header, and append any assumption to ``notes``."""
-    release_name = release or _detect_release(files) or (header.release if header else None)
-    if release_name is not None:
-        try:
-            release_name, remark = resolve_release(release_name)
-        except UsageError:
-            if release is not None:
-                raise
-            release_name, remark = None, f"release {release_name} is unknown; assuming {DEFAULT_RELEASE}"
-        notes += [remark] if remark else []
-    return release_name
+    files: DiscoveredFiles, header: Recording | None, release: str | None
+) -> tuple[str | None, str | Remark]:
+    """Return the given release, else that of the logs or the header, and a remark on any assumption."""
+    name = release or _detect_release(files) or (header.release if header else None)
+    try:
+        return (None, "") if name is None else match_release(name)
+    except UsageError:
+        if release is not None:
+            raise
+        return None, f"release {name} is unknown; assuming {DEFAULT_RELEASE}"
 
 
 def _detect_release(files: DiscoveredFiles) -> str | None:

@@ -3,5 +3,5 @@
 A release maps to one `switches.Switches` value: the defaults, changed by its bugs and by other differences.
 `revisions` says what each revision of the model sets.
 
-May import `zabcheck.model.formatting` and `zabcheck.checker.UsageError`.
+May import `zabcheck.model.formatting`, `zabcheck.checker.UsageError` and `zabcheck.checker.dsl.report_data`.
 """

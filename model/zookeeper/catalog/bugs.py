@@ -5,7 +5,7 @@ docs/development/changes.md has the steps to add a bug.
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import Bug, Defect, Harm, HarmlessMutant
+from zabcheck.model.zookeeper.catalog.defects import DATA_HARMS, Bug, Defect, Harm, HarmlessMutant
 from zabcheck.model.zookeeper.catalog.mutants import MUTANTS
 from zabcheck.model.zookeeper.catalog.protocol_bugs import PROTOCOL_BUGS
 from zabcheck.model.zookeeper.catalog.reconfig_bugs import RECONFIG_BUGS
@@ -46,8 +46,6 @@ WIDER_BOUNDS: dict[tuple[str, str], dict[str, int | str]] = {
 
 # Most severe first.
 HARMS = tuple(Harm)
-# The harms that persist after all servers are running again.
-DATA_HARMS = (Harm.WRITE_LOST, Harm.FAILED_WRITE_RETURNS, Harm.SERVERS_DIVERGE)
 _FOLDED_NAMES = [(bug, {name.casefold() for name in (bug.name, *bug.aliases)}) for bug in (*BUGS, *UNMODELED)]
 
 

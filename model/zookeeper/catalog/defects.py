@@ -49,6 +49,8 @@ HARM_LABELS = {
     Harm.SERVER_FAILS: "server failure",
     Harm.STALE_READ: "stale read",
 }
+# The harms that persist after all servers are running again.
+DATA_HARMS = (Harm.WRITE_LOST, Harm.FAILED_WRITE_RETURNS, Harm.SERVERS_DIVERGE)
 
 
 class Fault(StrEnum):
@@ -121,6 +123,16 @@ class Bug(Defect):
             for fault, count in Counter(self.faults).items()
         ]
         return f"{join_with_and(counts) or 'no fault'}; {self.precondition}"
+
+    @property
+    def advice(self) -> str:
+        """The `action`, or else the upgrade that fixes the bug."""
+        is_fixed = not is_in_ranges(NEWEST_RELEASE, self.affects)
+        return f"upgrade to {NEWEST_RELEASE}" if is_fixed and self.action == NO_ACTION else self.action
+
+    @property
+    def harms_data(self) -> bool:
+        return self.harm in DATA_HARMS
 
     @property
     def fixed_in(self) -> tuple[str, ...]:

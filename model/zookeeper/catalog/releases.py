@@ -3,19 +3,28 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED
 from zabcheck.model.zookeeper.catalog.switches import (
     NEWLEADER_STEPS,
+    LogThread,
     Switches,
     VoteEquality,
     format_switch_value,
 )
-from zabcheck.model.zookeeper.catalog.versions import FIXED, RELEASE_NAMES, is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import (
+    FIXED,
+    MASTER,
+    NEWEST_RELEASE,
+    RELEASE_NAMES,
+    is_in_ranges,
+)
 
 if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.catalog.bugs import Bug
+    from collections.abc import Container, Iterable
+
+    from zabcheck.model.zookeeper.catalog.defects import Bug, Feature
 
 # Differences that are not known bugs, and the values of switches that several bugs share.
 SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
@@ -23,6 +32,7 @@ SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
         "newleader": NEWLEADER_STEPS["3.4.0"],
         "diff_takes_snapshot": True,
         "retains_database": False,
+        "log_thread": LogThread.STOPPED_AFTER,  # harmless, because the database is reloaded afterwards
     },
     "3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2": {"newleader": NEWLEADER_STEPS["3.4.0"]},
     "3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1": {"newleader": NEWLEADER_STEPS["zookeeper-3911"]},
@@ -45,8 +55,37 @@ def list_unmodeled_bugs(release: str) -> tuple[Bug, ...]:
     return tuple(bug for bug in UNMODELED if release != FIXED and is_in_ranges(release, bug.affects))
 
 
+def sort_by_severity(known_bugs: Iterable[Bug]) -> list[Bug]:
+    """Sort bugs by harm, then by the number of faults that they need. Those of optional features come last."""
+    return sorted(known_bugs, key=lambda bug: (HARMS.index(bug.harm), len(bug.faults), bool(bug.feature)))
+
+
+def list_known_bugs(release: str) -> list[Bug]:
+    """Return the modeled and unmodeled bugs of ``release``, the worst first."""
+    return sort_by_severity((*list_release_bugs(release), *list_unmodeled_bugs(release)))
+
+
+class Upgrade(NamedTuple):
+    """The bugs that an upgrade to ``release`` removes and introduces, the worst first."""
+
+    release: str
+    fixes: list[Bug]
+    adds: list[Bug]
+
+
+def compare_with_newest(release: str, unused: Container[Feature | None] = ()) -> Upgrade | None:
+    """Return the upgrade to the newest cataloged release, if it fixes a bug. ``unused`` features do not count."""
+    old, new = (
+        [bug for bug in list_known_bugs(name) if bug.feature not in unused]
+        for name in (release, NEWEST_RELEASE)
+    )
+    fixes = [bug for bug in old if bug not in new]
+    adds = [bug for bug in new if bug not in old]
+    return Upgrade(NEWEST_RELEASE, fixes, adds) if fixes and release != MASTER else None
+
+
 def find_upgrade_target(release: str) -> str | None:
-    """Return the first later release whose known bugs are all still open, or ``None`` if ``release`` qualifies."""
+    """Return the first later release whose modeled bugs are all still open, or ``None`` if ``release`` qualifies."""
     later = RELEASE_NAMES[RELEASE_NAMES.index(release) :]
     first = next(name for name in later if all(bug.is_open for bug in list_release_bugs(name)))
     return None if first == release else first

@@ -159,7 +159,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="trunc-overwrites-snapshot",
-        title="a learner overwrites its only snapshot",
+        title="TRUNC overwrites the only snapshot",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
         faults=(DISCONNECT, CRASH),
@@ -176,7 +176,7 @@ UNMODELED = (
     ),
     UnmodeledBug(
         name="stale-handler-lowers-epoch",
-        title="a former leader's handler lowers acceptedEpoch",
+        title="a late handler lowers acceptedEpoch",
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
         faults=(DISCONNECT, CRASH),

@@ -7,6 +7,7 @@ import re
 from functools import cache
 
 from zabcheck.checker import UsageError
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
 
 # The last cataloged patch of each release line. Later releases may exist.
@@ -15,6 +16,8 @@ LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 7, "3.9": 6}
 MASTER, FIXED = "master", "fixed"
 # Former names, which older gate files and reports still contain.
 RELEASE_ALIASES = {"mended": FIXED}
+# Checkpoints of zabcheck 0.5.0 and earlier store these releases as their predecessors.
+FORMERLY_TREATED_AS = {"3.8.7": "3.8.6", "3.9.6": "3.9.5"}
 NUMBERED_RELEASES = tuple(
     f"{line}.{patch}" for line, last in LATEST_PATCH.items() for patch in range(last + 1)
 )
@@ -24,10 +27,17 @@ RELEASE_NAMES = (*NUMBERED_RELEASES, MASTER, FIXED)
 
 
 def resolve_release(version: str) -> tuple[str, str]:
+    """Return the result of `match_release`, with its remark as text."""
+    name, remark = match_release(version)
+    return name, str(remark)
+
+
+def match_release(version: str) -> tuple[str, str | Remark]:
     """Map a version string to a name in `RELEASE_NAMES`; also return a note on the substitution, or ``""``.
 
     Vendor builds and release candidates (``3.8.4-cdh7``, ``v3.9.5-rc1``) map to their base release. An unknown
-    patch maps to the last cataloged one of its line, and a later 3.x line to ``master``.
+    patch maps to the last cataloged one of its line, and a later 3.x line to ``master``. For
+    those, the note is a warning.
 
     Raises:
         UsageError: the string is not a version, or its release line is not covered.
@@ -50,7 +60,11 @@ def resolve_release(version: str) -> tuple[str, str]:
             hint=f"use a version from {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, '{MASTER}', "
             f"or '{FIXED}' for the model with all known bugs fixed",
         )
-    return name, f"{version} is {'newer than the catalog and is ' if is_later else ''}treated as {name}"
+    if is_later:
+        return name, Remark(
+            RemarkKind.WARNING, f"{version} is newer than the catalog and is treated as {name}"
+        )
+    return name, f"{version} is treated as {name}"
 
 
 @cache

@@ -225,7 +225,7 @@ def _report_election(zab_query: Query, election: CheckResult) -> CheckResult:
         chosen=zab_query.chosen,
         subject=zab_query.subject,
     )
-    result = append_remarks(result, *zab_query.remarks, *zab_query.gap_remarks)
+    result = append_remarks(result, *zab_query.remarks, *zab_query.warning_remarks, *zab_query.gap_remarks)
     if election.verdict == "violated":
         return result
     scope = zab_query.varied_scope

@@ -95,7 +95,11 @@ def prepare_restart_query(
     }
     gaps = tuple(map(str, recording.list_unmodeled_settings(ensemble.reader.histories)))
     return RestartQuery(
-        **vars(replace(query, files=files, given=frozenset(bounds), not_covered=gaps)),
+        **vars(
+            replace(
+                query, files=files, given=frozenset(bounds), not_covered=gaps, warnings=recording.warnings
+            )
+        ),
         ensemble=ensemble,
         problem=problem,
         inputs=inputs,
@@ -189,7 +193,7 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     else:
         search = build_empty_result(query.model.name, query.options, engine, StopReason(StopCause.OTHER), 0.0)
         search = replace(search, chosen=query.chosen, subject=query.subject)
-        search = append_remarks(search, *query.remarks, *query.gap_remarks)
+        search = append_remarks(search, *query.remarks, *query.warning_remarks, *query.gap_remarks)
 
     def search_changed(problem: RestartProblem, as_given: RestartResult = restart) -> RestartResult:
         """Search other disks within the same bounds and limits."""

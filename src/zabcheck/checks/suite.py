@@ -27,7 +27,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, PropertyResult
@@ -45,24 +45,28 @@ _SINGLE_SEARCH_OPTIONS = {
 _WALK_CAVEATS = RemarkKind.NOT_COVERED, RemarkKind.UNDECIDED
 
 
-def make_model_error(flag: str) -> UsageError:
-    """Return the error for an option that the suite does not accept."""
+def make_model_error(flag: str, check: str = "the standard suite") -> UsageError:
+    """Return the error for an option that a check without a model does not accept."""
     return UsageError(
-        f"{flag} does not apply to the standard suite",
+        f"{flag} does not apply to {check}",
         hint=f"name a model, as in `zabcheck check failover`, or omit {flag}",
     )
+
+
+def list_model_flags(bounds: Iterable[str], options: Options) -> list[str]:
+    """Return the flags of ``bounds``, and of those ``options`` that apply only to the search of one model."""
+    chosen = (
+        flag
+        for name, flag in _SINGLE_SEARCH_OPTIONS.items()
+        if getattr(options, name) != getattr(Options(), name)
+    )
+    return [*map(format_flag, bounds), *chosen]
 
 
 def prepare_suite(scope: object, options: Options, variant: str | Sequence[str]) -> list[Query]:
     """Return one query per scope of the suite. ``scope`` may set only the release."""
     given = dict(scope) if isinstance(scope, Mapping) else collect_explicit_values(failover.model, scope)
-    flags = [format_flag(name) for name in given if name != "release"]
-    flags += (
-        flag
-        for name, flag in _SINGLE_SEARCH_OPTIONS.items()
-        if getattr(options, name) != getattr(Options(), name)
-    )
-    if flags:
+    if flags := list_model_flags((name for name in given if name != "release"), options):
         raise make_model_error(flags[0])
     return [_build_scope_query(each, given.get("release", FIXED), options, variant) for each in suite.SCOPES]
 
@@ -282,6 +286,7 @@ def _list_remarks(
     if all(suite.find_limits([scope]) != limits for scope in scopes):
         largest += ", but never all of these in one search"
     yield Remark(RemarkKind.BOUNDS, f"up to {largest}")
+    yield from query.warning_remarks
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
     for name in query.variants:

@@ -21,8 +21,7 @@ from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.exit_status import CommandExit
 from zabcheck.cli.limits import run_phase
 from zabcheck.cli.output import open_stdout
-from zabcheck.model import MODEL_NAMES
-from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_loader import load_model, resolve_dotted_name
 from zabcheck.option_parsing import REPORTING_OPTIONS
 
 if TYPE_CHECKING:
@@ -225,11 +224,9 @@ class CommandParser(argparse.ArgumentParser):
     def find_model_argument(self, arguments: Sequence[str]) -> str | None:
         """Return the first positional argument, which names the model, before the scope options are known.
 
-        An unknown option is assumed to be a scope option and to take a value. If there is no positional argument but
-        such a value looks like a model, return it, so that the second pass can report the mistyped option.
+        An unknown option is assumed to be a scope option and to take a value.
         """
         words = iter(arguments)
-        swallowed = []
         for word in words:
             if word == "--":
                 return next(words, None)
@@ -237,10 +234,8 @@ class CommandParser(argparse.ArgumentParser):
                 return word
             action = self._option_string_actions.get(word)
             if "=" not in word and (action is None or action.nargs != 0):
-                value = next(words, "")
-                if action is None:
-                    swallowed.append(value)
-        return next((value for value in swallowed if is_model_path(value) or value in MODEL_NAMES), None)
+                next(words, None)
+        return None
 
     def parse_and_load_model(self, arguments: Sequence[str]) -> tuple[Model[Any], argparse.Namespace]:
         """Load the model that ``arguments`` name, and return it with the parsed arguments, scope options included."""

@@ -121,8 +121,8 @@ def print_remarks(query: Query, args: argparse.Namespace) -> None:
     """Print the query's remarks on standard error, for commands whose result does not include them."""
     for remark in () if args.quiet else query.remarks:
         print_stderr(f"zabcheck: note: {remark}")
-    if query.doubt:
-        print_stderr(f"zabcheck: warning: {query.doubt}")
+    for warning in filter(None, (*query.warnings, query.doubt)):
+        print_stderr(f"zabcheck: warning: {warning}")
 
 
 def add_engine_option(group: argparse._ActionsContainer) -> None:

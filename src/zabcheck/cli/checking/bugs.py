@@ -14,7 +14,7 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_status_line
 from zabcheck.cli.options import require_kazoo
 from zabcheck.cli.output import open_empty_folder
-from zabcheck.cli.releases import CATALOG_LIMIT, resolve_bugs, show_bugs, sort_by_severity
+from zabcheck.cli.releases import CATALOG_LIMIT, resolve_bugs, show_bugs
 from zabcheck.cli.report_writer import (
     CI_FORMATS,
     ReportWriter,
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     AnySchedule = Schedule | SnapshotSchedule
 
 DESCRIPTION = f"""\
-List the known bugs of the latest ZooKeeper release by severity, or describe one. {CATALOG_LIMIT}
+List the known bugs of the newest cataloged release by severity, or describe one. {CATALOG_LIMIT}
 
 With --jars, test a build for the named bugs, or for all that have a schedule. Local servers run each
 schedule of faults and delays under a debugger, or load the files that writes during a snapshot leave.
@@ -84,6 +84,7 @@ def select_schedules(names: Sequence[str]) -> list[AnySchedule]:
     from zabcheck.conformance.builds.fuzzy_snapshots import SNAPSHOT_SCHEDULES
     from zabcheck.conformance.builds.schedule import load_schedules
     from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
+    from zabcheck.model.zookeeper.catalog.releases import sort_by_severity
 
     schedules: list[AnySchedule] = [*load_schedules(), *SNAPSHOT_SCHEDULES]
     testable = dict.fromkeys(schedule.bug for schedule in schedules)

@@ -57,6 +57,9 @@ search and prints the partial result.
 Without a model, run the standard suite, which checks both guarantees of Zab in
 several scopes, and along random walks with random options. Its only bound is --release (default: fixed).
 
+`zabcheck check --release R --quorum zoo.cfg` lists the known bugs that can lose or
+corrupt data in that ensemble, and what to do about each. It never passes.
+
 `zabcheck check restart --from RECORDING` checks every order in which stopped
 servers can start, from their real data directories, and plans their recovery."""
 
@@ -115,12 +118,12 @@ def run(arguments: Sequence[str]) -> int:
 def _run_suite(arguments: Sequence[str]) -> int:
     build_parser().parse_known_args(arguments)  # --help lists no model's bounds
     with InterruptHandler(merges_repeats=True):
-        from zabcheck.cli.checking.suite import parse_suite, search_suite
+        from zabcheck.cli.checking.suite import parse_suite, replay_release, search_suite
 
         args, queries = parse_suite(build_parser(), arguments)
     test_file = check_test_destination(args)
     writer, charts = open_reports(args)
-    result, query = search_suite(args, queries)
+    result, query = search_suite(args, queries) if queries else replay_release(args)
     report_result(args, query, result, writer, charts)
     if test_file and result.counterexample and result.counterexample.property not in query.model.properties:
         print_stderr("zabcheck: note: no test was written, because a test cannot check refinement")

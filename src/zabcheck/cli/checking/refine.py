@@ -81,7 +81,7 @@ def run(arguments: Sequence[str]) -> int:
         return ExitStatus.UNDECIDED
     from zabcheck.reports.commands.refine import print_refinement, serialize_refinement, summarize_refinement
     from zabcheck.reports.html import build_refinement_page
-    from zabcheck.reports.tty.summary import Field
+    from zabcheck.reports.tty.summary import Field, label_warnings
 
     result = replace(result, subject=query.subject)
     bounds = Field("Bounds", format_flags(list_main_bounds(query.varied_scope)))
@@ -92,7 +92,8 @@ def run(arguments: Sequence[str]) -> int:
         brief=replace(
             summarize_refinement(result),
             details=(bounds,) if result.verdict == "holds" else (),
-            caveats=tuple(Field("Note", remark) for remark in query.remarks),
+            caveats=(*label_warnings(query.warnings), *(Field("Note", remark) for remark in query.remarks)),
+            warnings=query.warnings,
             next_commands=(("Details", format_command(args, "--verbose")),),
         ),
     )

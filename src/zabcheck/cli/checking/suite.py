@@ -1,4 +1,4 @@
-"""``zabcheck check`` without a model: the standard suite."""
+"""``zabcheck check`` without a model: the standard suite, or with ``--quorum`` the known bugs of a release."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from zabcheck.checks.suite_runner import run_suite
 from zabcheck.cli.arguments import get_scope_overrides
 from zabcheck.cli.checking.search_runner import show_progress
 from zabcheck.cli.exit_status import print_stderr
+from zabcheck.cli.signals import InterruptHandler
 from zabcheck.model.zookeeper.presets import failover, suite
 from zabcheck.option_parsing import parse_search_options
 
@@ -27,13 +28,27 @@ if TYPE_CHECKING:
 
 
 def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argparse.Namespace, list[Query]]:
-    """Return the parsed arguments and the suite's queries."""
+    """Return the parsed arguments and the suite's queries, of which there are none with ``--quorum``."""
     # With the options of `failover`, a bound is rejected as needing a model, and not as unknown.
     args = parser.parse_for_model(failover.model, arguments)
     if args.charts:
         raise make_model_error("--charts")
-    args.model = SUITE_NAME
-    return args, prepare_suite(get_scope_overrides(args), parse_search_options(vars(args)), args.variant)
+    args.model, scope = SUITE_NAME, get_scope_overrides(args)
+    return args, [] if "quorum" in scope else prepare_suite(
+        scope, parse_search_options(vars(args)), args.variant
+    )
+
+
+def replay_release(args: argparse.Namespace) -> tuple[CheckResult, Query]:
+    """Check the release against the zoo.cfg. Return the result, and the query in which its trace replays."""
+    from zabcheck.checks.release import check_release
+
+    with InterruptHandler(merges_repeats=True):
+        result, query = check_release(
+            get_scope_overrides(args), parse_search_options(vars(args)), args.variant
+        )
+    args.model = query.model.name
+    return result, query
 
 
 def search_suite(args: argparse.Namespace, queries: Sequence[Query]) -> tuple[CheckResult, Query]:

@@ -11,7 +11,8 @@ import pytest
 import zabcheck
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, Bug
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED, Bug
+from zabcheck.model.zookeeper.catalog.defects import Feature
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -50,6 +51,17 @@ def test_no_other_bug_of_the_latest_release_hides_the_bug(name: str) -> None:
 def test_each_bug_has_a_harm_and_a_trigger() -> None:
     assert [bug.name for bug in BUGS if bug.harm not in HARMS or not bug.trigger] == []
     assert {bug.harm for bug in BUGS} == set(HARMS)
+
+
+def test_each_bug_says_what_it_needs_and_what_to_do() -> None:
+    assert [bug.name for bug in (*BUGS, *UNMODELED) if not (bug.precondition and bug.advice)] == []
+
+
+def test_a_modeled_bug_needs_a_feature_only_if_its_bounds_do() -> None:
+    for bug in BUGS:
+        reconfigures = bug.needs.get("reconfigurations") and bug.needs.get("change_by") != "restart"
+        assert (bug.feature is Feature.RECONFIG) == bool(reconfigures), bug.name
+        assert bug.feature is not Feature.OBSERVERS or bug.needs["observers"]
 
 
 def test_each_harm_has_its_own_label() -> None:

@@ -20,13 +20,13 @@ from zabcheck.model.zookeeper.catalog.versions import (
         ("v3.8.3", "3.8.3"),
         ("master", "master"),
         ("mended", "fixed"),
-        ("3.9.7", "3.9.5"),
-        ("3.8.99", "3.8.6"),
+        ("3.9.7", "3.9.6"),
+        ("3.8.99", "3.8.7"),
         ("3.10.0", "master"),
         ("3.8.4-cdh7", "3.8.4"),
         ("v3.8.3-rc1", "3.8.3"),
         ("3.5.3-beta", "3.5.3"),
-        ("3.8", "3.8.6"),
+        ("3.8", "3.8.7"),
     ],
 )
 def test_version_resolves_to_a_release(version: str, name: str, golden) -> None:
@@ -48,7 +48,7 @@ def test_uncovered_version_is_a_usage_error(version: str, golden) -> None:
         ("3.9.3", ["3.9.3"]),
         ("up to 3.4.1", ["3.4.0", "3.4.1"]),
         ("3.4.13-3.5.1", ["3.4.13", "3.4.14", "3.5.0", "3.5.1"]),
-        ("3.4.0, since 3.9.5", ["3.4.0", "3.9.5", "master"]),
+        ("3.4.0, since 3.9.5", ["3.4.0", "3.9.5", "3.9.6", "master"]),
         ("up to 3.3.6", []),
     ],
 )

@@ -1,0 +1,167 @@
+"""``zabcheck check --release R --quorum FILE``, and results for a release that is newer than the catalog."""
+
+import json
+import re
+
+import pytest
+
+import zabcheck as api
+from zabcheck.checker import Options
+from zabcheck.checks import release as release_check
+
+STATIC = "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/var/lib/zookeeper\n"
+VOTERS = "".join(f"server.{sid}=zk{sid}.example:2888:3888\n" for sid in (1, 2, 3))
+FIVE = VOTERS + "server.4=zk4.example:2888:3888\nserver.5=zk5.example:2888:3888\n"
+OBSERVER = "server.6=zk6.example:2888:3888:observer\n"
+NEWER = "3.9.7 is newer than the catalog and is treated as 3.9.6"
+
+
+@pytest.fixture
+def write_config(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "conf").mkdir()
+
+    def write(text, name="zoo.cfg"):
+        (tmp_path / "conf" / name).write_text(text)
+        return f"conf/{name}"
+
+    return write
+
+
+@pytest.fixture
+def without_replays(monkeypatch):
+    monkeypatch.setattr(release_check, "replay_known_bugs", lambda *_: iter(()))
+
+
+@pytest.mark.slow
+def test_five_voters_get_a_counterexample_and_the_worst_bug_first(zabcheck, write_config, golden_output):
+    file = write_config(STATIC + FIVE + OBSERVER)
+    outcome = zabcheck("check", "--release", "3.9.5", "--quorum", file, "--json", "result.json")
+    golden_output(outcome)
+    assert outcome.status == 1
+    top = " ".join(outcome.out.splitlines()[:24])
+    assert re.search(r"replay-unlinks-znode\*  lost write; may apply.*?Action: .*restore-undone", top)
+    assert "trunc-of-committed  lost write; replayed" in top
+    assert zabcheck("replay", "result.json").status == 1
+
+
+@pytest.mark.parametrize(
+    ("release", "text", "excluded", "kept"),
+    [
+        ("3.9.5", STATIC + VOTERS, {"reconfig-forgotten", "ZOOKEEPER-5088"}, {"restore-undone"}),
+        ("3.9.5", STATIC + "reconfigEnabled=true\n" + VOTERS, {"ZOOKEEPER-5088"}, {"reconfig-forgotten"}),
+        ("3.9.5", STATIC + "observerMasterPort=2191\n" + VOTERS, {"ZOOKEEPER-5088"}, set()),
+        ("3.9.5", STATIC + "observerMasterPort=2191\n" + VOTERS + OBSERVER, set(), {"ZOOKEEPER-5088"}),
+        (
+            "3.9.5",
+            STATIC + "observerMasterPort=2191\nreconfigEnabled=true\n" + VOTERS,
+            set(),
+            {"ZOOKEEPER-5088"},
+        ),
+        ("3.9.5", STATIC + "admin.enableServer=false\n" + VOTERS, {"restore-undone"}, set()),
+        ("3.9.5", STATIC + "admin.enableServer=FALSE\n" + VOTERS, set(), {"restore-undone"}),
+        ("3.5.2", STATIC + VOTERS, set(), {"reconfig-forgotten", "ZOOKEEPER-2959"}),
+        ("3.5.3", STATIC + VOTERS, {"reconfig-forgotten", "ZOOKEEPER-2959"}, {"ZOOKEEPER-3829"}),
+        ("3.4.5", STATIC + VOTERS + OBSERVER, set(), {"ZOOKEEPER-1551", "ZOOKEEPER-2959"}),
+    ],
+)
+@pytest.mark.usefixtures("without_replays")
+def test_the_file_excludes_the_bugs_of_features_that_are_off(write_config, release, text, excluded, kept):
+    result = api.check(scope={"release": release, "quorum": write_config(text)})
+    status = {each.bug.name: each.status for each in result.exposures}
+    assert {name: status[name] for name in excluded | kept} == {
+        **dict.fromkeys(excluded, "excluded"),
+        **dict.fromkeys(kept, "may apply"),
+    }
+
+
+@pytest.mark.parametrize("name", ["zoo.cfg.dynamic.100000000", "servers.cfg"])
+@pytest.mark.usefixtures("without_replays")
+def test_a_dynamic_file_alone_excludes_nothing(write_config, name):
+    result = api.check(scope={"release": "3.9.5", "quorum": write_config(VOTERS, name)})
+    assert {each.status for each in result.exposures} == {"may apply"}
+
+
+@pytest.mark.parametrize("release", ["3.9.5", "fixed"])
+def test_without_a_counterexample_the_result_is_inconclusive(zabcheck, write_config, release):
+    file = write_config(STATIC + "standaloneEnabled=false\nforceSync=no\nserver.1=zk1.example:2888:3888\n")
+    outcome = zabcheck("check", "--release", release, "--quorum", file, "--json", "-")
+    document = json.loads(outcome.out)
+    assert (outcome.status, document["verdict"], document["counterexample"]) == (3, "incomplete", None)
+    assert "replayed" not in {bug["status"] for bug in document["all_bugs"]}
+    assert "forceSync=no, which can break CommittedSurvives" in outcome.err
+
+
+@pytest.mark.usefixtures("without_replays")
+def test_the_screen_has_the_list_of_releases(zabcheck, write_config):
+    file = write_config(VOTERS, "zoo.cfg.dynamic")
+    listed = json.loads(zabcheck("releases", "3.8.4", "--json", "-").out)[0]
+    checked = json.loads(zabcheck("check", "--release", "3.8.4", "--quorum", file, "--json", "-").out)
+    assert [{key: bug[key] for key in listed["all_bugs"][0]} for bug in checked["all_bugs"]] == listed[
+        "all_bugs"
+    ]
+    assert checked["upgrade"] == listed["upgrade"]
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        "--quorum conf/zoo.cfg",
+        "--release 3.9.5 --quorum conf/missing.cfg",
+        "--release 3.9.5 --quorum conf/zoo.cfg --crashes 2",
+        "--release 3.9.5 --quorum conf/zoo.cfg --property CommittedSurvives",
+        "--release 3.9.5 --quorum conf/zoo.cfg --bug ZOOKEEPER-1549",
+        "--release 3.9.5 --qourum conf/zoo.cfg",
+    ],
+)
+def test_bad_arguments_get_an_error(zabcheck, write_config, golden_error, arguments):
+    write_config(STATIC + VOTERS)
+    golden_error(zabcheck("check", *arguments.split()))
+
+
+@pytest.mark.parametrize("command", ["check", "simulate", "graph", "explore"])
+@pytest.mark.parametrize("option", ["--quorum", "--from", "--typo"])
+def test_an_options_value_is_never_run_as_a_model(zabcheck, write_config, tmp_path, command, option):
+    file = write_config("open('ran', 'w').close()\n", "model.py")
+    assert zabcheck(command, option, file).status == 2
+    assert not (tmp_path / "ran").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("output", ["", "--quiet", "--json -", "--junit -"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check fle --servers 2",
+        "check --max-states 10",
+        "check --quorum conf/zoo.cfg",
+        "check failover --quorum conf/zoo.cfg --max-states 10",
+        "check restart --from lost-volume",
+        "simulate zookeeper --walks 1",
+        "validate healthy",
+    ],
+)
+@pytest.mark.usefixtures("without_replays")
+def test_every_result_says_that_a_release_is_newer_than_the_catalog(zabcheck, write_config, command, output):
+    write_config(STATIC + VOTERS)
+    outcome = zabcheck(*command.split(), "--release", "3.9.7", *output.split())
+    assert NEWER in " ".join((outcome.err if output == "--quiet" else outcome.out).split())
+
+
+@pytest.mark.slow
+def test_a_sweep_a_gate_and_a_listing_say_so_too(zabcheck, write_config):
+    gate = write_config(
+        '[[check]]\nmodel = "fle"\nrelease = "3.9.7"\nservers = 2\nexpect = "holds"\n', "gate.toml"
+    )
+    sweep = ("check", "fle", "--servers", "2..3", "--max-states", "10", "--release", "3.9.7")
+    for arguments in (("gate", gate), sweep, ("releases", "3.9.7"), ("releases", "3.9.7", "--json", "-")):
+        assert NEWER in " ".join(zabcheck(*arguments).out.split()), arguments
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("stored", "given"), [("3.8.6", "3.8.7"), ("3.9.5", "3.9.6")])
+def test_a_checkpoint_resumes_with_a_release_that_was_treated_as_its_predecessor(tmp_path, stored, given):
+    path, scope = tmp_path / "checkpoint", {"servers": 2, "revision": 4}
+    api.check("fle", scope | {"release": stored}, Options(checkpoint=path, limits=api.Limits(states=20)))
+    resumed = api.check("fle", scope | {"release": given}, Options(resume=path))
+    assert (resumed.verdict, resumed.scope["release"]) == ("holds", stored)

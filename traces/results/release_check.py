@@ -1,0 +1,36 @@
+"""The result of checking a release against a zoo.cfg."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal, NamedTuple
+
+from zabcheck.checker.result import CheckResult
+
+if TYPE_CHECKING:
+    from zabcheck.model.zookeeper.catalog.defects import Bug
+    from zabcheck.model.zookeeper.catalog.releases import Upgrade
+
+
+class Exposure(NamedTuple):
+    """What is known about one bug in one ensemble."""
+
+    bug: Bug
+    is_replayed: bool
+    """Whether a counterexample of this bug was replayed on the model of the ensemble."""
+    exclusion: str
+    """Why the configuration rules the bug out; empty if it does not."""
+
+    @property
+    def status(self) -> Literal["replayed", "excluded", "may apply"]:
+        return "replayed" if self.is_replayed else "excluded" if self.exclusion else "may apply"
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReleaseCheck(CheckResult):
+    """The result of `zabcheck.check` for a release and a zoo.cfg. Its counterexample is that of one replayed bug."""
+
+    release: str
+    exposures: tuple[Exposure, ...]
+    """All cataloged bugs of the release, the worst first."""
+    upgrade: Upgrade | None
