@@ -2,9 +2,8 @@
 
 python benchmarks/walk_bugs.py [--release 3.9.5] [--seed 0] [--seconds 600]
 
-The walks continue past violations. A bug explains a violation if the same steps violate the same property in `fixed`
-with only that bug. Otherwise, the bugs without which the steps violate nothing explain it together. The time includes
-this attribution. The exit code is 1 if a violation is unexplained.
+The walks continue past violations, which are attributed as in `zabcheck check`, but without shrinking. The time
+includes this attribution. The exit code is 1 if a violation is unexplained.
 """
 
 from __future__ import annotations
@@ -12,43 +11,42 @@ from __future__ import annotations
 import argparse
 import time
 from collections import Counter
-from dataclasses import replace
+from itertools import accumulate, takewhile
 from typing import TYPE_CHECKING
 
 from _walks import prepare_walks
 
+from zabcheck.checker.dsl.model import ViolationContext
 from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.walks.walker import Walker
-from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
-from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.model.zookeeper.bug_attribution import attribute_violation
+from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.checker.walks.shrinking import ScopedWalk
-    from zabcheck.model.zookeeper.catalog.bugs import Bug
+    from zabcheck.model.zookeeper.scope import Scope
 
 UNEXPLAINED = "unexplained"
 
 
-def reproduces(failure: ScopedWalk, release: str, switches: dict[str, object]) -> bool:
-    """Return whether the steps of a failed walk violate its property in another model."""
-    problem, walk = failure.walker.problem, failure.walk
-    scope = replace(problem.scope, release=release, changed=tuple(switches.items()))
-    walker = Walker(problem.derive(scope, (walk.violated,)))
-    return (
-        walker.replay(walk.root, walker.translate(walk.steps, failure.walker), searches=True).violated != ""
-    )
-
-
-def attribute(failure: ScopedWalk, bugs: list[Bug]) -> str:
+def attribute(failure: ScopedWalk) -> str:
     """Return the name of the bug that explains a failure, or of those that do so together."""
-    for bug in sorted(bugs, key=lambda bug: failure.walk.violated not in bug.caught_by):
-        if reproduces(failure, FIXED, dict(bug.switches)):
-            return UNEXPLAINED if reproduces(failure, FIXED, {}) else bug.name
-    release, fixed = failure.walker.problem.scope.release, RELEASE_SWITCHES[FIXED]
-    necessary = (
-        b.name for b in bugs if not reproduces(failure, release, {s: getattr(fixed, s) for s in b.switches})
-    )
-    return " with ".join(necessary) or UNEXPLAINED
+    problem, walk = failure.walker.problem, failure.walk
+
+    def reproduces_in(scope: Scope) -> bool:
+        walker = Walker(problem.derive(scope, (walk.violated,)))
+        steps = walker.translate(walk.steps, failure.walker)
+        return walker.replay(walk.root, steps, searches=True).violated != ""
+
+    def iterate_states(_scope: Scope) -> Iterator[object]:
+        root, path = failure.walker.get_path(walk)
+        states = accumulate(path, problem.evaluator.take_step, initial=root)
+        return map(problem.evaluator.load_proxy, takewhile(bool, states))
+
+    violated = ViolationContext(walk.violated, reproduces_in, iterate_states=iterate_states)
+    return " with ".join(bug.name for bug in attribute_violation(problem.scope, violated)) or UNEXPLAINED
 
 
 def main() -> None:
@@ -65,7 +63,7 @@ def main() -> None:
     while time.process_time() - started < args.seconds:
         number += 1
         if (failure := walks.take_walk(number)).walk.violated:
-            counts[cause := attribute(failure, bugs)] += 1
+            counts[cause := attribute(failure)] += 1
             if counts[cause] == 1 or cause == UNEXPLAINED:
                 seconds = time.process_time() - started
                 print(f"{seconds:5.0f} s  walk {number:<6} {failure.walk.violated}: {cause}", flush=True)

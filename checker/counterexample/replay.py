@@ -143,7 +143,11 @@ def build_violation_context(
     def reproduces_in(scope: Any) -> bool:
         return confirm_violation(replay_trace(model, scope, trace)).result.trace is not None
 
-    return ViolationContext(trace.property, reproduces_in, variants)
+    def iterate_states(scope: Any) -> Iterator[Any]:
+        run = replay_trace(model, scope, trace)
+        return map(run.evaluator.load_proxy, run.states)
+
+    return ViolationContext(trace.property, reproduces_in, variants, iterate_states)
 
 
 def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Any
 
@@ -11,7 +12,8 @@ from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bounds import describe_bounds
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, WIDER_BOUNDS
+from zabcheck.model.zookeeper.bug_signatures import BUGS_WITH_SIGNATURE, find_signatures
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, MUTANTS, WIDER_BOUNDS, Harm
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import Scope, model
@@ -30,6 +32,15 @@ RECONFIG_ONLY_OPTIONS = ("spares", "change", "change_by")
 SMALLER_IS_WIDER = ("window", "counter")
 # The values of --start. Each reaches the initial states of those before it.
 STARTS = ("serving", "cold", "divergent")
+# The harm that a violation shows. The other properties are internal invariants or liveness, which any bug may break.
+HARM_BY_PROPERTY = {
+    "P1s": Harm.WRITE_LOST,
+    "LeaderLogCompleteness": Harm.WRITE_LOST,
+    "P2": Harm.FAILED_WRITE_RETURNS,
+    "SameTrees": Harm.SERVERS_DIVERGE,  # of `check restart`
+}
+FAILED_WRITE_BUG = next(bug for bug in BUGS if "stops_when_log_fails" in bug.switches)
+UNEXPLAINED = "no cataloged bug explains this counterexample"
 ABSTRACT_COUNTEREXAMPLE = (
     "this counterexample uses the abstract election, so the vote-by-vote election may not realize it; "
     "to confirm it, check with --election coarse or fine, and without --compose"
@@ -41,8 +52,12 @@ def attribute_known_bugs(
     scope: Scope, violated: ViolationContext[Scope] | None
 ) -> Iterator[Remark | KnownBug]:
     """Yield the known bugs behind a violation, then a remark on the release's bugs that the bounds hide."""
-    causes = {bug.name: bug for bug in _find_causing_bugs(scope, violated)} if violated else {}
+    causes = {bug.name: bug for bug in attribute_violation(scope, violated)} if violated else {}
     yield from causes.values()
+    # The catalog says nothing about `fixed`, about changed switches, or about the properties of a derived model.
+    is_release = scope.release != FIXED and not scope.changed
+    if violated and not causes and is_release and violated.property in model.properties:
+        yield Remark(RemarkKind.WARNING, UNEXPLAINED)
     if violated and scope.election == "abstract":
         yield Remark(RemarkKind.WARNING, ABSTRACT_COUNTEREXAMPLE)
     hidden = [
@@ -98,36 +113,81 @@ def _is_part_of_mutant(bug: Bug, variants: Container[str]) -> bool:
     )
 
 
-def _find_causing_bugs(scope: Scope, violated: ViolationContext[Scope]) -> Iterator[KnownBug]:
-    """Yield the bugs, of the release or enabled as variants, that each allow the counterexample on their own.
+def attribute_violation(scope: Scope, violated: ViolationContext[Any]) -> list[KnownBug]:
+    """Return the cataloged bugs that cause a counterexample and claim its harm. Every command names only these."""
+    return [
+        KnownBug(bug.name, bug.history, bug.url)
+        for bug in find_causes(scope, violated)
+        if claims_harm(bug, violated.property)
+    ]
 
-    One defect can have a JIRA issue per release line; then prefer the bug that the user named. If no single bug
-    qualifies (a release can violate another property before the one that a bug is known for), yield the bugs
-    without which the counterexample is impossible. A counterexample that needs no bug has no cause.
+
+def claims_harm(bug: Bug, violated_property: str) -> bool:
+    """Return whether the row of ``bug``, which states its worst harm, allows the harm that a violation shows."""
+    harm = HARM_BY_PROPERTY.get(violated_property)
+    return harm is None or HARMS.index(bug.harm) <= HARMS.index(harm)
+
+
+def find_causes(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
+    """Return the bugs, of the release or enabled as variants, that cause a counterexample, whatever their rows claim.
+
+    These are the bugs that each allow it on their own, preferring those that the user named, and then those that are
+    known to violate its property. If no single bug allows it, they are the bugs without which it is impossible. A
+    counterexample that needs no bug has no cause.
     """
-    release_bugs = list_release_bugs(scope.release)
-    fixed = replace(scope, release=FIXED, revision=Scope.revision)
-    if violated.reproduces_in(replace(fixed, changed=())):
-        return
-    sufficient = [
+    fixed = replace(scope, release=FIXED, revision=Scope.revision, changed=())
+    if violated.reproduces_in(fixed):
+        return []
+    suspects = _list_suspects(scope, violated)
+    # Unless a failed log write shows the bug that enables it, it is only a fault, which `fixed` must then allow too.
+    can_fail = scope.write_failures and not scope.switches.stops_when_log_fails
+    if can_fail and FAILED_WRITE_BUG not in suspects:
+        fixed = replace(fixed, changed=tuple(FAILED_WRITE_BUG.switches.items()))
+        if violated.reproduces_in(fixed):
+            return [FAILED_WRITE_BUG]
+
+    def rank(bug: Bug) -> tuple[bool, bool]:
+        return bug.name not in violated.variants, violated.property not in bug.caught_by
+
+    def is_sufficient(bug: Bug) -> bool:
+        return violated.reproduces_in(replace(fixed, changed=(*fixed.changed, *bug.switches.items())))
+
+    def is_necessary(bug: Bug) -> bool:
+        remedy = tuple((switch, getattr(fixed.switches, switch)) for switch in bug.switches)
+        return not violated.reproduces_in(replace(scope, changed=(*scope.changed, *remedy)))
+
+    for _, group in groupby(sorted(suspects, key=rank), key=rank):
+        if sufficient := list(filter(is_sufficient, group)):
+            return sufficient
+    return list(filter(is_necessary, suspects))
+
+
+def _list_suspects(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
+    """Return the bugs in the scope's model, except those with an ambiguous switch that the trace does not show."""
+    release_bugs = [bug for bug in list_release_bugs(scope.release) if _is_enabled(scope, bug)]
+    signatures = find_signatures(violated.iterate_states(scope))
+
+    def may_show(bug: Bug) -> bool:
+        is_listed = violated.property in bug.caught_by
+        if bug.name in BUGS_WITH_SIGNATURE:
+            # Such a bug violates an internal invariant before its mechanism is complete.
+            is_early = is_listed and violated.property not in HARM_BY_PROPERTY
+            return bug.name in signatures or bug.name in violated.variants or is_early
+        return "newleader" not in bug.switches or is_listed or bug.name in violated.variants
+
+    return [
         bug
         for bug in BUGS
-        if (bug in release_bugs and violated.property in bug.caught_by) or _is_injected(scope, bug)
-        if not _is_part_of_mutant(bug, violated.variants)
-        if violated.reproduces_in(replace(fixed, changed=tuple(bug.switches.items())))
+        if bug in release_bugs or _is_injected(scope, bug)
+        if may_show(bug) and not _is_part_of_mutant(bug, violated.variants)
     ]
-    for bug in (
-        [bug for bug in sufficient if bug.name in violated.variants]
-        or sufficient
-        or [bug for bug in release_bugs if is_necessary(bug, scope, violated)]
-    ):
-        yield KnownBug(bug.name, bug.history, bug.url)
 
 
-def is_necessary(bug: Bug, scope: Scope, violated: ViolationContext[Any]) -> bool:
-    """Return whether a counterexample is impossible if the switches of ``bug`` have their fixed values."""
-    fixed = tuple((switch, getattr(RELEASE_SWITCHES[FIXED], switch)) for switch in bug.switches)
-    return not violated.reproduces_in(replace(scope, changed=(*scope.changed, *fixed)))
+def _is_enabled(scope: Scope, bug: Bug) -> bool:
+    """Return whether a switch of ``bug`` lacks its fixed value, which a variant or an earlier revision may give it."""
+    return any(
+        getattr(scope.switches, name) != getattr(RELEASE_SWITCHES[FIXED], name) for name in bug.switches
+    )
 
 
 def _format_hidden_bugs(release: str, hidden: list[str]) -> str:

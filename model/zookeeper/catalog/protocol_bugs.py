@@ -161,7 +161,7 @@ PROTOCOL_BUGS = (
     Bug(
         name="ZOOKEEPER-4643",
         title="currentEpoch is written before the history",
-        affects="3.5.3-3.8.4, 3.9.0-3.9.1",
+        affects="3.4.10-3.4.14, 3.5.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
         faults=(CRASH,),
         precondition="a lagging follower that joins a new leader",
@@ -259,7 +259,7 @@ PROTOCOL_BUGS = (
     Bug(
         name="log-after-fast-forward",
         title="a follower logs a write after its last replay",
-        affects="3.4.0-3.5.9, 3.6.0-3.6.2",
+        affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(CRASH,),
         precondition="a follower with a slow disk, and a later restart",
@@ -489,7 +489,7 @@ PROTOCOL_BUGS = (
         title="TRUNC leaves a transaction in a snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",
         harm=Harm.FAILED_WRITE_RETURNS,
-        faults=(DISCONNECT, CRASH),
+        faults=(CRASH,),
         precondition="a write that only a re-elected leader has",
         trigger="A leader crashes with a write that no other server has, is briefly re-elected, and rejoins after "
         "the others have discarded the write.",

@@ -17,9 +17,9 @@ from zabcheck.checker import KnownBug, SetOf, UsageError, because, narrate, opti
 from zabcheck.model.formatting import format_zxids
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
-from zabcheck.model.zookeeper.bug_attribution import is_necessary
-from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE, list_release_bugs
-from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES, resolve_release
+from zabcheck.model.zookeeper.bug_attribution import attribute_violation
+from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
+from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES, match_release
 from zabcheck.model.zookeeper.ensemble import State, boot, make_cold_disks
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
@@ -78,7 +78,7 @@ class RestartScope(Scope):
         DEFAULT_RELEASE,
         "ZooKeeper release; otherwise the logs decide",
         choices=RELEASE_NAMES,
-        known=resolve_release,
+        known=match_release,
     )
     servers: int = _derived(3)
     observers: int = _derived(0)
@@ -284,11 +284,9 @@ def can_all_join(state: RestartState) -> object:
 
 @model.remarks
 def name_known_bugs(scope: RestartScope, violated: ViolationContext[Any] | None) -> Iterator[KnownBug]:
-    """Yield the bugs behind diverging trees. Those in the handling of files can show without a further fault."""
+    """Yield the bugs behind diverging trees. The disks themselves explain the other violations."""
     if violated and violated.property == "SameTrees":
-        for bug in list_release_bugs(scope.release):
-            if bug.needs.get("storage") == "fine" and is_necessary(bug, scope, violated):
-                yield KnownBug(bug.name, bug.history, bug.url)
+        yield from attribute_violation(scope, violated)
 
 
 model.pass_remarks(lambda _scope, _selected: ())  # the report states the assumptions of a restart
