@@ -150,10 +150,10 @@ PROTOCOL_BUGS = (
         title="a DIFF is acknowledged without being logged",
         affects="3.4.10-3.4.14, 3.5.3-3.5.9, 3.6.0-3.6.2",
         harm=Harm.WRITE_LOST,
-        faults=(CRASH, CRASH),
+        faults=(DISCONNECT,),
         precondition="a new leader that has just synchronized a lagging follower",
-        trigger="Servers crash just after a new leader has synchronized them, with none of the synchronized writes "
-        "on disk.",
+        trigger="A follower crashes or loses its new leader just after synchronization, with none of the "
+        "synchronized writes on disk. The next leader is elected without them.",
         sentence="After a DIFF, a follower acknowledges NEWLEADER without writing the transactions to disk.",
         switches={"newleader": NEWLEADER_STEPS["3.4.0"]},
         caught_by=("AckDurability", "P1s", "LeaderLogCompleteness"),
@@ -180,10 +180,10 @@ PROTOCOL_BUGS = (
         title="NEWLEADER is acknowledged before logging ends",
         affects="3.5.10, 3.6.3-3.8.4, 3.9.0-3.9.1",
         harm=Harm.WRITE_LOST,
-        faults=(CRASH, CRASH),
+        faults=(CRASH,),
         precondition="a new leader that has just synchronized a lagging follower",
-        trigger="Servers crash just after a new leader has synchronized them, before the synchronized writes reach "
-        "their disks.",
+        trigger="A follower crashes just after a new leader has synchronized it, before the synchronized writes "
+        "reach its disk. The next leader is elected without them.",
         sign="`zabcheck validate` identifies this bug.",
         sentence="A follower acknowledges NEWLEADER while the synchronized transactions are still queued for its "
         "log thread.",
