@@ -5,18 +5,23 @@ A schedule names its faults and elections. The model supplies the steps between 
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.checker.dsl.primitives import try_step
+from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.scope import nonempty_subsets
+from zabcheck.model.zookeeper.starts import list_starts
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
-    from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.model.quorums import QuorumVerifier
+    from zabcheck.model.zookeeper.catalog.switches import Switches
+    from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.scope import Scope
 
 Sids = tuple[int, ...]
 
@@ -58,49 +63,64 @@ def choose_quorums(system: QuorumVerifier) -> Quorums | None:
     return Quorums(leader, tuple(sorted(old)), tuple(sorted(new)), max(old & new & electable))
 
 
-class StepDisabledError(Exception):
-    """The model does not allow a step of a schedule."""
+class _RunEnded(Exception):  # noqa: N818 - not an error
+    """A step is disabled, or the guarantee is violated."""
 
 
 class Run:
-    """A run of the model under construction. A step with several successors takes the first."""
+    """A run of the model on an ordinary state object, which is much faster than the interpreter."""
 
-    def __init__(self, evaluator: Evaluator) -> None:
-        self._evaluator = evaluator
-        self._instances = {(each.name, each.arguments): each for each in evaluator.selection.transitions}
-        self.states = [evaluator.initial[0]]
-        self.path: list[PathStep] = []
+    def __init__(self, scope: Scope, guarantee: str) -> None:
+        self._scope, self._starts = scope, list_starts(scope)
+        self._conditions = model.properties[guarantee].instantiate(scope)
+        self._state = self._starts[0].build_state(scope)
+        self.initial = 0  # the index of the initial state
+        self.steps: list[tuple[str, tuple[Any, ...]]] = []
+        self.is_violated = False
 
     def start_with_log(self, sid: int, *, is_longer: bool) -> None:
-        """Start from disks of one epoch on which only the log of ``sid`` is longer, or shorter, than the rest."""
-        for state in self._evaluator.initial:
-            servers = self._evaluator.load_proxy(state).servers
-            own = servers[sid].tree.zxid
-            others = [me.tree.zxid for other, me in servers.items() if other != sid]
+        """Start from disks of one epoch, on which only the log of ``sid`` is longer, or shorter, than the rest."""
+        for index, start in enumerate(self._starts):
+            own = start.disks[sid].log.zxid
+            others = [disk.log.zxid for other, disk in start.disks.items() if other != sid]
             if own > max(others) if is_longer else own < min(others):
-                self.states = [state]
+                self.initial, self._state = index, start.build_state(self._scope)
                 return
-        raise StepDisabledError
+        raise _RunEnded
 
     def try_take(self, name: str, *arguments: Any) -> bool:
         """Take a step if it is enabled, and return whether it was."""
-        instance = self._instances.get((name, arguments))
-        if instance and (found := next(self._evaluator.successors(self.states[-1], instance), None)):
-            self.path.append(PathStep(instance, found[0]))
-            self.states.append(found[1])
-            return True
-        return False
+        transition = model.transitions[name]
+        # The model rules out some faults by their domain, and not by a guard.
+        if transition.fault and all(
+            each.arguments != arguments for each in transition.instantiate(self._scope)
+        ):
+            return False
+        if not try_step(transition.function, self._state, *arguments):
+            return False
+        self.steps.append((name, arguments))
+        if not all(each.function(self._state, *each.arguments) for each in self._conditions):
+            self.is_violated = True
+            raise _RunEnded
+        return True
 
     def take(self, name: str, *arguments: Any) -> None:
         if not self.try_take(name, *arguments):
-            raise StepDisabledError
+            raise _RunEnded
+
+    def iterate_states(self) -> Iterator[State]:
+        """Repeat the run and yield its states. Each is valid only until the next is requested."""
+        yield (state := self._starts[self.initial].build_state(self._scope))
+        for name, arguments in self.steps:
+            try_step(model.transitions[name].function, state, *arguments)
+            yield state
 
     def elect(self, supporters: Sids) -> int:
         """Elect the best of ``supporters``, and return it."""
         for sid in supporters:
             if self.try_take("elect", sid, supporters):
                 return sid
-        raise StepDisabledError
+        raise _RunEnded
 
     def receive_history(self, learner: int, leader: int) -> None:
         """Send a learner its DIFF, TRUNC or SNAP, and deliver everything up to and including NEWLEADER."""
@@ -108,11 +128,11 @@ class Run:
         while not self.try_take("learner_process_newleader", learner, leader):
             kinds = ("diff", "trunc", "snap", "proposal", "commit")
             if not any(self.try_take(f"learner_process_{kind}", learner, leader) for kind in kinds):
-                raise StepDisabledError
+                raise _RunEnded
 
     def sync_through(self, learner: int, last: Sync) -> None:
         """Take a learner's steps for NEWLEADER, up to and including ``last``."""
-        while last in self._evaluator.load_proxy(self.states[-1]).servers[learner].steps:
+        while last in self._state.servers[learner].steps:
             self.take("learner_continue_sync", learner)
 
     def flush_log(self, sid: int) -> None:
@@ -126,6 +146,11 @@ class Run:
                 self.receive_history(sid, leader)
                 self.sync_through(sid, Sync.ACK_NEWLEADER)
                 self.take("leader_process_ack", leader, sid)
+
+    def start_serving(self, learner: int, leader: int) -> None:
+        self.take("learner_process_uptodate", learner, leader)
+        self.sync_through(learner, Sync.COMMIT_REST)
+        self.take("leader_process_ack", leader, learner)
 
     def lose_leader(self, leader: int, servers: Iterable[int]) -> None:
         """Crash a leader. Those of ``servers`` that follow it notice."""
@@ -146,9 +171,7 @@ def _truncate_committed(run: Run, quorums: Quorums) -> None:
     # A server can rejoin only while a quorum without it follows the leader.
     run.fail_over(tuple(sorted({*quorums.old, *quorums.new})))
     for sid in followers:
-        run.take("learner_process_uptodate", sid, leader)
-        run.sync_through(sid, Sync.COMMIT_REST)
-        run.take("leader_process_ack", leader, sid)
+        run.start_serving(sid, leader)
     run.take("leader_process_request", leader)
     for sid in followers:
         run.take("learner_process_proposal", sid, leader)
@@ -156,7 +179,9 @@ def _truncate_committed(run: Run, quorums: Quorums) -> None:
         run.take("leader_process_ack", leader, sid)
     run.take("log_thread_write", leader)
     for sid in quorums.shared:
-        run.take("learner_time_out", sid, leader)
+        if not run.try_take("learner_time_out", sid, leader):
+            run.take("crash", sid)
+            run.take("restart", sid)
         run.take("leader_notice_end", leader, sid)
         run.take("join", sid, leader)
         run.take("leader_send_newleader", leader, sid)
@@ -219,33 +244,47 @@ def _snapshot_uncommitted(run: Run, quorums: Quorums) -> None:
     run.take("restart", quorums.leader)
     run.take("join", quorums.leader, leader)
     run.establish(leader, [quorums.leader])
+    run.start_serving(quorums.leader, leader)
+
+
+def _allow_reconnects(quorums: Quorums, switches: Switches) -> dict[str, Any]:
+    """Return the bounds for timeouts, or for restarts if only these apply a server's log (ZOOKEEPER-2845)."""
+    count = len(quorums.shared)
+    return {"timeouts": count} if switches.fast_forwards else {"crashes": count + 1}
+
+
+def _split_one_write(quorums: Quorums, _: Switches) -> dict[str, Any]:
+    """Return the bounds in which the shorter logs are empty, so that their servers get a SNAP."""
+    return {"start": "divergent", "transactions": 0, "crashes": len(quorums.shared) + 1, "storage": "fine"}
+
+
+def _split_two_writes(quorums: Quorums, switches: Switches) -> dict[str, Any]:
+    """Return the bounds in which the shorter logs have one transaction, so that their servers get a DIFF."""
+    return _split_one_write(quorums, switches) | {"history": 2}
 
 
 @dataclass(frozen=True)
 class WidenedSchedule:
-    """A schedule, the guarantee that it violates, and its bounds, given the number of shared servers."""
+    """The steps that trigger a bug, the bounds that allow them, and the guarantee that they violate."""
 
     take_steps: Callable[[Run, Quorums], None]
-    violates: str
-    bounds: Callable[[int], Mapping[str, Any]]
+    bounds: Callable[[Quorums, Switches], Mapping[str, Any]]
+    violates: str = "P1s"
 
+    def run(self, scope: Scope, quorums: Quorums) -> Run:
+        """Take the steps, up to the first violation or disabled step."""
+        run = Run(scope, self.violates)
+        with suppress(_RunEnded):
+            self.take_steps(run, quorums)
+        return run
 
-# A follower that lacks the second of two transactions gets a DIFF. One with an empty log gets a SNAP.
-_UNEQUAL_LOGS = {"start": "divergent", "history": 2, "transactions": 0}
-_ACK_BEFORE_LOG = WidenedSchedule(
-    _crash_after_ack, "P1s", lambda shared: _UNEQUAL_LOGS | {"crashes": shared + 1}
-)
 
 SCHEDULES = {
-    "trunc-of-committed": WidenedSchedule(_truncate_committed, "P1s", lambda shared: {"timeouts": shared}),
-    "unapplied-diff": WidenedSchedule(_leave_diff_unapplied, "P1s", lambda _: _UNEQUAL_LOGS),
-    "ZOOKEEPER-4643": WidenedSchedule(_crash_after_epoch, "P1s", lambda _: _UNEQUAL_LOGS | {"crashes": 2}),
-    "ZOOKEEPER-4646": _ACK_BEFORE_LOG,
-    "ZOOKEEPER-3911": _ACK_BEFORE_LOG,
-    "overwritten-snapshot": WidenedSchedule(
-        _crash_in_snapshot, "P1s", lambda _: _UNEQUAL_LOGS | {"history": 1, "crashes": 2, "storage": "fine"}
-    ),
-    "ZOOKEEPER-1549": WidenedSchedule(
-        _snapshot_uncommitted, "P2", lambda _: _UNEQUAL_LOGS | {"storage": "fine"}
-    ),
+    "trunc-of-committed": WidenedSchedule(_truncate_committed, _allow_reconnects),
+    "unapplied-diff": WidenedSchedule(_leave_diff_unapplied, _split_two_writes),
+    "ZOOKEEPER-4643": WidenedSchedule(_crash_after_epoch, _split_two_writes),
+    "ZOOKEEPER-4646": WidenedSchedule(_crash_after_ack, _split_two_writes),
+    "ZOOKEEPER-3911": WidenedSchedule(_crash_after_ack, _split_two_writes),
+    "overwritten-snapshot": WidenedSchedule(_crash_in_snapshot, _split_one_write),
+    "ZOOKEEPER-1549": WidenedSchedule(_snapshot_uncommitted, _split_two_writes, "P2"),
 }

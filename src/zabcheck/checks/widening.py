@@ -2,32 +2,39 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+import time
 from dataclasses import fields, replace
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.api import prepare_query
-from zabcheck.checker.diagnostics import StopReason
-from zabcheck.checker.exploration.problem import Options, Problem, PropertyHit, SearchStats
-from zabcheck.checker.exploration.verdicts import build_result
+from zabcheck.checker.counterexample.builder import build_counterexample
+from zabcheck.checker.diagnostics import StopCause, StopReason
+from zabcheck.checker.dsl.declarations import ViolationContext
+from zabcheck.checker.dsl.property_catalog import AliasedDict
+from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.exploration.early_stop import build_unstarted_result
+from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.watchdog import enforce_limits, run_within_limits
+from zabcheck.checker.result import PropertyResult, append_remarks
 from zabcheck.checker.run import _add_query_details
 from zabcheck.checks.root_cause import add_root_causes
-from zabcheck.checks.widened_schedules import SCHEDULES, Run, StepDisabledError, choose_quorums
+from zabcheck.checks.widened_schedules import SCHEDULES, choose_quorums
 from zabcheck.formats.config.zoo_cfg import read_ensemble
-from zabcheck.model import shipped
-from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
+from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.bug_attribution import attribute_violation
+from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_release_bugs
 from zabcheck.model.zookeeper.catalog.versions import resolve_release
-from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from zabcheck.checker.exploration.query import Query
-    from zabcheck.checker.result import CheckResult
-    from zabcheck.checks.widened_schedules import Quorums
+    from zabcheck.checker.result import CheckResult, Trace
+    from zabcheck.checks.widened_schedules import Quorums, Run
 
 _MAXIMUM = {option.name: option.metadata.get("maximum", 0) for option in fields(Scope)}
 
@@ -35,47 +42,81 @@ _MAXIMUM = {option.name: option.metadata.get("maximum", 0) for option in fields(
 def replay_known_bugs(
     release: str, quorum: str, options: Options | None = None
 ) -> Iterator[tuple[str, Query, CheckResult]]:
-    """Yield the name, query and result of each bug of ``release`` that violates a guarantee in the file ``quorum``.
+    """Yield the name, query and result of each bug of ``release`` that is shown on the ensemble of the file ``quorum``.
 
-    Each counterexample is a fixed schedule, which need not be a shortest one. A bug that is not yielded may still
-    apply. Of ``options``, only the limits are used: they apply to each bug, or to all within `enforce_limits`.
+    Each counterexample is a fixed schedule, and need not be a shortest one. Only the first has its root cause, which
+    takes several more replays. A bug that is not yielded may still apply.
+
+    Of ``options``, only the limits are used. They apply to each bug, or to all within the caller's `enforce_limits`.
+    Reaching one ends the iteration.
     """
-    ensemble, options = read_ensemble(Path(quorum)), Options(limits=(options or Options()).limits)
+    ensemble, limits = read_ensemble(Path(quorum)), (options or Options()).limits
     if len(ensemble.voters) > _MAXIMUM["servers"] or len(ensemble.observers) > _MAXIMUM["observers"]:
         return
     if (quorums := choose_quorums(ensemble.quorums)) is None:
         return
-    present = {bug.name for bug in list_release_bugs(resolve_release(release)[0])}
+    name = resolve_release(release)[0]
+    present = {bug.name for bug in list_release_bugs(name)}
+    get_evaluator, is_first = cache(_build_evaluator), True
     for bug in filter(present.__contains__, SCHEDULES):
         schedule = SCHEDULES[bug]
-        scope = {
-            "release": release,
-            "quorum": quorum,
-            "discovery": "coarse",
-            **schedule.bounds(len(quorums.shared)),
-        }
-        with enforce_limits(options.limits):
-            query = prepare_query(
-                shipped("zookeeper"), scope, replace(options, properties=(schedule.violates,))
+        bounds = schedule.bounds(quorums, RELEASE_SWITCHES[name])
+        scope = {"release": release, "quorum": quorum, "discovery": "coarse", **bounds}
+        with enforce_limits(limits):
+            query = prepare_query(model, scope, Options((schedule.violates,), limits=limits))
+            result = run_within_limits(
+                partial(_replay, bug, query, quorums, get_evaluator), lambda stop: stop
             )
-            result = run_within_limits(partial(_replay, bug, query, quorums), lambda reason: reason)
-        if isinstance(result, StopReason):
-            return
+            if isinstance(result, StopReason):
+                return
+            if result and is_first:
+                result, is_first = add_root_causes(query, result), False
         if result:
             yield bug, query, result
 
 
-def _replay(bug: str, query: Query, quorums: Quorums) -> CheckResult | StopReason | None:
-    """Return the result of a bug's schedule up to its first violation; ``None`` unless that is due to the bug."""
-    problem = Problem(query.model, query.varied_scope, query.options, coverage=False)
-    run, name = Run(problem.evaluator), SCHEDULES[bug].violates
-    with suppress(StepDisabledError):  # the violation may precede that step
-        SCHEDULES[bug].take_steps(run, quorums)
-    length = next((i for i, state in enumerate(run.states) if name in problem.find_decided(state)), None)
-    if length is None:
+def _build_evaluator(scope: Scope) -> Evaluator:
+    return Evaluator(model, scope, build_selection(model, scope, tuple(STATEMENT_BY_GUARANTEE)))
+
+
+def _replay(
+    bug: str, query: Query, quorums: Quorums, get_evaluator: Callable[[Scope], Evaluator]
+) -> CheckResult | StopReason | None:
+    """Return the result of a bug's schedule; ``None`` unless it ends in a violation that is attributed to the bug."""
+    started, schedule, scope = time.monotonic(), SCHEDULES[bug], query.varied_scope
+    if not (run := schedule.run(scope, quorums)).is_violated:
         return None
-    hit = PropertyHit(length + 1, 0, lambda: (run.states[0], run.path[:length]))
-    result = build_result(problem, SearchStats("interpreted", hits={name: hit}))
-    if all(known.name != bug for known in result.known_bugs):
+    # Other switches change the steps of NEWLEADER, so the attribution repeats the schedule instead of its steps.
+    violation = ViolationContext[Scope](
+        schedule.violates,
+        lambda other: schedule.run(other, quorums).is_violated,
+        iterate_states=lambda other: schedule.run(other, quorums).iterate_states(),
+    )
+    causes = tuple(attribute_violation(scope, violation))
+    if all(cause.name != bug for cause in causes):
         return None
-    return replace(add_root_causes(query, _add_query_details(query, result, ())), seconds=problem.seconds)
+    trace = _build_trace(get_evaluator(scope), run, schedule.violates)
+    prop, seconds = model.properties[trace.property], time.monotonic() - started
+    fault = model.glossary.entries[prop.name].fault
+    verdict = PropertyResult("violated", prop.kind.value, prop.sentence, where=prop.where, fault=fault)
+    result = replace(
+        build_unstarted_result(query, "interpreted", StopReason(StopCause.OTHER), seconds),
+        verdict="violated",
+        reason="",
+        stop_reason=None,
+        properties=AliasedDict(model.glossary, {prop.name: verdict}),
+        counterexample=trace,
+        known_bugs=causes,
+    )
+    return _add_query_details(query, append_remarks(result, *causes), ())
+
+
+def _build_trace(evaluator: Evaluator, run: Run, guarantee: str) -> Trace:
+    """Replay ``run`` in the interpreter, which confirms the violation. Each step makes its first choice."""
+    instances = {(each.name, each.arguments): each for each in evaluator.selection.transitions}
+    root = state = evaluator.initial[run.initial]
+    path = []
+    for step in run.steps:
+        choices, state = next(evaluator.successors(state, instances[step]))
+        path.append(PathStep(instances[step], choices))
+    return build_counterexample(evaluator, model.properties[guarantee], root, path)
