@@ -30,12 +30,7 @@ def run_scenario(ensemble: Ensemble) -> Verdict:
     """Recreate znodes and give each a child while a standalone server takes a snapshot, then restart it twice."""
     ensemble.start_standalone(*SETTINGS)
     client = ensemble.connect(1)
-    await_all(ensemble, map(client.create_async, ["/a", "/b", *PARENTS]))
-    await_all(ensemble, (client.create_async(f"/a/{n}", bytes(ZNODE_SIZE)) for n in range(ZNODE_COUNT)))
-    for start in range(0, len(PARENTS), BATCH_SIZE):
-        await_all(ensemble, recreate(client, PARENTS[start : start + BATCH_SIZE]))
-    if count_children(ensemble, client, "before") != (len(PARENTS), len(PARENTS)):
-        raise UndecidedError("children are missing before the restart")
+    write_during_snapshot(ensemble, client)
     overlapping = count_overlapping(ensemble, client)
     print(
         f"the newest snapshot has {overlapping} children whose parents were deleted after it started",
@@ -47,6 +42,16 @@ def run_scenario(ensemble: Ensemble) -> Verdict:
         ensemble.start_standalone(*SETTINGS)
         listed, existing = count_children(ensemble, ensemble.connect(1), f"after restart {number}")
     return judge(overlapping, lost=len(PARENTS) - min(listed, existing))
+
+
+def write_during_snapshot(ensemble: Ensemble, client: KazooClient) -> None:
+    """Fill the tree, and recreate every parent with a child. With `SETTINGS`, a snapshot overlaps these writes."""
+    await_all(ensemble, map(client.create_async, ["/a", "/b", *PARENTS]))
+    await_all(ensemble, (client.create_async(f"/a/{n}", bytes(ZNODE_SIZE)) for n in range(ZNODE_COUNT)))
+    for start in range(0, len(PARENTS), BATCH_SIZE):
+        await_all(ensemble, recreate(client, PARENTS[start : start + BATCH_SIZE]))
+    if count_children(ensemble, client, "before") != (len(PARENTS), len(PARENTS)):
+        raise UndecidedError("children are missing before the restart")
 
 
 def recreate(client: KazooClient, parents: list[str]) -> Iterator[Any]:

@@ -1,6 +1,6 @@
 """Reproduce a multi that an older release applies only in part. See zookeeper-torn-multi.md.
 
-python docs/found/zookeeper_torn_multi.py rollback|mixed|control|resync --jars DIR [--old-jars /usr/share/java]
+python docs/found/zookeeper_torn_multi.py SCENARIO --jars DIR [--old-jars /usr/share/java]
 """
 
 from __future__ import annotations
@@ -77,6 +77,19 @@ def resync(ensemble: Ensemble, old_jars: Path) -> Verdict:
     return read_multi(ensemble)
 
 
+def upgrade(ensemble: Ensemble, old_jars: Path) -> Verdict:
+    """Commit a multi with the old release, and upgrade one server at a time without clients, as the page advises."""
+    new_classpath, ensemble.classpath = ensemble.classpath, build_classpath(old_jars)
+    ensemble.bootstrap()
+    commit_multi(ensemble)
+    ensemble.classpath = new_classpath
+    for sid in reversed(SERVERS):  # the leader first, so that a new leader can have an old follower
+        ensemble.stop(sid)
+        ensemble.start(sid)
+        ensemble.await_serving(*SERVERS)
+    return read_multi(ensemble)
+
+
 def commit_multi(ensemble: Ensemble, *, uses_create2: bool = True) -> None:
     """Create /first with create and /second with create2, in one multi."""
     client = ensemble.connect(3)
@@ -112,6 +125,7 @@ SCENARIOS: dict[str, Callable[..., Verdict]] = {
     "mixed": mix,
     "control": partial(roll_back, uses_create2=False),
     "resync": resync,
+    "upgrade": upgrade,
 }
 
 if __name__ == "__main__":

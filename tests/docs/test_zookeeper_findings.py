@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import importlib
 import os
+import re
 import shlex
+import shutil
 import socket
 import subprocess
 import sys
@@ -225,6 +227,7 @@ def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load
         ("torn_multi mixed --jars 3.9.6", "get /second -> NoNode", 1),
         ("torn_multi control --jars 3.9.6", "not reproduced", 1),
         ("torn_multi resync --jars 3.9.6", "not reproduced", 1),
+        ("torn_multi upgrade --jars 3.9.6", "not reproduced", 1),
         ("interrupted_recovery gap --jars 3.9.6", "w23 w24", 3),
         ("interrupted_recovery gap --control --jars 3.9.6", "not reproduced", 1),
         ("interrupted_recovery snapshot --jars 3.9.6", "server 3: get /t -> NoNode", 1),
@@ -256,6 +259,46 @@ def test_a_restart_loses_znodes_only_on_affected_releases(build):
     release, _ = resolve_release(detect_release(jars := require_build(build)))
     evidence = "two clean restarts lost" if is_in_ranges(release, UNLINKS_ZNODE.affects) else "not reproduced"
     assert_script_prints(f"restart_loses_znode --jars {shlex.quote(str(jars))}", evidence, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.servers
+@pytest.mark.parametrize("follows_plan", [True, False])
+def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, follows_plan):
+    script, servers, listed = load("restart_loses_znode"), (1, 2, 3), []
+
+    def upgrade(ensemble):
+        for sid in servers:
+            ensemble.settings[sid] += script.SETTINGS
+        ensemble.bootstrap()
+        script.write_during_snapshot(ensemble, ensemble.connect(3))
+        ensemble.disconnect_clients()
+        for sid in servers:
+            ensemble.stop(sid)
+        if follows_plan:
+            move_faulty_snapshots(ensemble, tmp_path / "copy")
+        ensemble.classpath = load("setup").build_classpath(require_build("3.9.6"))
+        ensemble.start(*servers)
+        ensemble.await_serving(*servers)
+        listed.extend(
+            script.count_children(ensemble, ensemble.connect(sid), "upgraded")[0] for sid in servers
+        )
+        return script.judge(overlapping=1, lost=len(script.PARENTS) - min(listed))
+
+    code = load("runner").run_script("", upgrade, arguments=["--jars", str(require_build("3.6.4"))])
+    assert code == (NOT_REPRODUCED if follows_plan else REPRODUCED), listed
+
+
+def move_faulty_snapshots(ensemble, copy):
+    """Validate copies of each dataDir and zoo.cfg, and run the plan's commands on the servers that it names."""
+    shutil.copytree(ensemble.get_home(1).parent, copy, ignore=shutil.ignore_patterns("zookeeper.log"))
+    command = [sys.executable, "-m", "zabcheck", "validate", copy, "--release", "3.9.6"]
+    plan = subprocess.run(command, capture_output=True, text=True, check=False).stdout
+    steps = re.findall(r"servers? ([\d, and]+)(?::|, move the faulty .*:)\s+(\(cd .*)", plan)
+    assert steps, plan
+    for sids, step in steps:
+        for sid in re.findall(r"\d", sids):
+            subprocess.run(["sh", "-c", step], cwd=ensemble.get_home(int(sid)), check=True)
 
 
 def assert_script_prints(script, evidence, count):
