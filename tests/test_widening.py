@@ -1,5 +1,6 @@
 """The schedules of known bugs on the ensemble of a zoo.cfg."""
 
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -81,7 +82,6 @@ def test_a_schedule_is_harmless_in_fixed(bug, voters):
         Ensemble.of_majority((1,)),
         Ensemble.of_majority((1, 2), observers=(3,)),
         Ensemble(({1: 0, 2: 0, 3: 0},)),
-        Ensemble(({1: 5, 2: 1, 3: 1},)),
         Ensemble.of_majority(range(1, 52)),
         Ensemble.of_majority((1, 2, 3), observers=(4, 5, 6, 7)),
     ],
@@ -89,7 +89,6 @@ def test_a_schedule_is_harmless_in_fixed(bug, voters):
         "one voter",
         "two voters",
         "no quorum",
-        "one voter decides",
         "too many voters",
         "too many observers",
     ],
@@ -114,9 +113,21 @@ def test_the_result_has_a_cause_and_counts_no_states(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_limit_ends_the_iteration(tmp_path):
-    file, options = SHAPES["three groups of three"].write(tmp_path), Options(limits=Limits(memory=1))
-    assert list(replay_known_bugs("3.8.4", file, options)) == []
+def test_a_limit_ends_the_iteration(tmp_path, monkeypatch):
+    def never_end(run, quorums):
+        while True:
+            run.try_take("restart", quorums.leader)
+
+    monkeypatch.setitem(SCHEDULES, TRUNC, replace(SCHEDULES[TRUNC], take_steps=never_end))
+    options = Options(limits=Limits(seconds=0.01))
+    assert list(replay_known_bugs("3.9.5", THREE.write(tmp_path), options)) == []
+
+
+@pytest.mark.slow
+def test_a_voter_that_every_quorum_needs_cannot_rejoin_to_be_truncated():
+    names, _ = check_ensemble(Ensemble(({1: 5, 2: 1, 3: 1},)), "3.8.4")
+    assert TRUNC not in names
+    assert "ZOOKEEPER-4646" in names
 
 
 @pytest.mark.slow
