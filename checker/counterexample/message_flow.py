@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary
 
 from zabcheck.checker.dsl.primitives import set_step_context
 from zabcheck.checker.dsl.values import Exact, is_same_value, render
@@ -19,17 +20,18 @@ from zabcheck.checker.result import Message
 if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
 
+# Every step of a trace needs the actors, and a large scope has thousands of instances.
+_actors: WeakKeyDictionary[Evaluator, tuple[Any, ...]] = WeakKeyDictionary()
+
 
 def list_actors(evaluator: Evaluator) -> tuple[Any, ...]:
     """Return the distinct actors of all transition instances, in declaration order."""
-    transitions = evaluator.model.transitions
-    candidates = (transitions[i.name].get_actor(i) for i in evaluator.selection.transitions)
-    return tuple(
-        actor
-        for (actor,) in dict.fromkeys(
-            Exact((candidate,)) for candidate in candidates if candidate is not None
-        )
-    )
+    if evaluator not in _actors:
+        transitions = evaluator.model.transitions
+        candidates = (transitions[i.name].get_actor(i) for i in evaluator.selection.transitions)
+        distinct = dict.fromkeys(Exact((candidate,)) for candidate in candidates if candidate is not None)
+        _actors[evaluator] = tuple(actor for (actor,) in distinct)
+    return _actors[evaluator]
 
 
 def infer_messages(
