@@ -12,9 +12,8 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from zabcheck.model.zookeeper.catalog.bugs import UNMODELED_BUGS
-from zabcheck.model.zookeeper.catalog.defects import HARM_LABELS, NO_ACTION
+from zabcheck.model.zookeeper.catalog.defects import HARM_LABELS, NO_ACTION, UPGRADE_ACTION, UPGRADE_STEPS
 from zabcheck.model.zookeeper.catalog.releases import compare_with_newest
-from zabcheck.model.zookeeper.catalog.unmodeled_bugs import TEARS_MULTI
 from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
@@ -42,7 +41,7 @@ CATALOG_NOTE = Field(
 LABEL_WIDTH = len("Reproduce")
 # The other bugs are only named, so that `zabcheck bugs` fits one screen.
 MAX_BUG_ROWS = 8
-MAX_UPGRADE_NAMES = 3
+MAX_UPGRADE_NAMES = 2
 
 
 def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
@@ -60,7 +59,7 @@ def serialize_upgrade(upgrade: Upgrade | None) -> dict[str, Any] | None:
     if upgrade is None:
         return None
     fixes, adds = ([bug.name for bug in bugs] for bugs in (upgrade.fixes, upgrade.adds))
-    return {"release": upgrade.release, "fixes": fixes, "adds": adds}
+    return {"release": upgrade.release, "fixes": fixes, "adds": adds, "steps": UPGRADE_STEPS}
 
 
 def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
@@ -117,10 +116,8 @@ def _describe_upgrade(upgrade: Upgrade | None) -> Field:
         return Field(
             "Upgrade", f"no later release up to {NEWEST_RELEASE}, where the catalog ends, fixes one of these"
         )
-    text = f"{upgrade.release} fixes {_name_worst(upgrade.fixes)}. It adds {_name_worst(upgrade.adds)}"
-    return Field(
-        "Upgrade", text + f". Read {TEARS_MULTI.name} before upgrading" * (TEARS_MULTI in upgrade.fixes)
-    )
+    changes = f"{upgrade.release} fixes {_name_worst(upgrade.fixes)}. It adds {_name_worst(upgrade.adds)}"
+    return Field("Upgrade", f"{changes}. {UPGRADE_STEPS}")
 
 
 def _name_worst(bugs: Sequence[Bug]) -> str:
@@ -220,7 +217,8 @@ def print_bug(console: Console, bug: JsonObject) -> None:
     """Print one bug's symptoms, cause and affected releases, and the command that reproduces it."""
     _print_row(console, bug, bug["remedy"])
     symptoms = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
-    print_fields(console, (*_list_advice(bug), *symptoms), LABEL_WIDTH)
+    upgrade = [Field("Upgrade", UPGRADE_STEPS)] * (bug["action"] == UPGRADE_ACTION)
+    print_fields(console, (*_list_advice(bug), *upgrade, *symptoms), LABEL_WIDTH)
     if bug["url"]:
         status = (Field("Affects", bug["affected"]), Field("Issue", bug["url"]))
     else:
@@ -264,5 +262,5 @@ def print_release_table(
         "Counts cover selected consensus bugs, not every ZooKeeper bug. "
         f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model."
     )
-    print_fields(console, (Field("Note", note),), len("Details"))
+    print_fields(console, (Field("Upgrade", UPGRADE_STEPS), Field("Note", note)), len("Details"))
     print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))

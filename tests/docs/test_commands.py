@@ -54,6 +54,7 @@ NOT_RUN = {  # with the reason
 FILES = {  # the input files that a page shows, identified by their first characters
     "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
     "docs/guides/model-checking.md": {"on_disk.py": "# on_disk.py"},
+    "docs/guides/your-release.md": {"zoo.cfg": "tickTime="},
     "docs/guides/writing-a-model.md": {"majority.py": "# majority.py"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},

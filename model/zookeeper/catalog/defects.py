@@ -73,6 +73,12 @@ class Feature(StrEnum):
 
 CRASH, DISCONNECT, DISK_ERROR, POWER_LOSS = Fault
 NO_ACTION = "none known"
+UPGRADE_ACTION = f"upgrade to {NEWEST_RELEASE}, with the steps under Upgrade"
+# A plain rolling upgrade can lose znodes by replay-unlinks-znode and by torn-multi.
+UPGRADE_STEPS = (
+    f"To upgrade, stop the clients. Before each server starts on {NEWEST_RELEASE}, run `zabcheck validate --release "
+    f"{NEWEST_RELEASE}` on all servers' dataDir and zoo.cfg, and do what it says"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -128,7 +134,7 @@ class Bug(Defect):
     def advice(self) -> str:
         """The `action`, or else the upgrade that fixes the bug."""
         is_fixed = not is_in_ranges(NEWEST_RELEASE, self.affects)
-        return f"upgrade to {NEWEST_RELEASE}" if is_fixed and self.action == NO_ACTION else self.action
+        return UPGRADE_ACTION if is_fixed and self.action == NO_ACTION else self.action
 
     @property
     def harms_data(self) -> bool:

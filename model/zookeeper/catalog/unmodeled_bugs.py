@@ -19,6 +19,10 @@ from zabcheck.model.zookeeper.catalog.defects import (
 
 NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
 NO_LOCKS = "the model has no locks"
+VALIDATE_FIRST = (
+    "before you start a server, pause writes, run `zabcheck validate` on all servers' dataDir and zoo.cfg, and do what "
+    "it says"
+)
 WARNED = "`zabcheck validate` warns of this bug before the restart."
 
 # `traces.disks.loader` predicts these four from a data directory, and takes their releases from here.
@@ -28,6 +32,7 @@ UNLINKS_ZNODE = UnmodeledBug(
     affects="3.8.5-3.8.7, since 3.9.4",
     harm=Harm.WRITE_LOST,
     precondition="a znode and its child recreated during a snapshot, then a restart or a SNAP",
+    action=VALIDATE_FIRST,
     trigger="A client deletes a znode, creates it again and creates a child, all during a snapshot. A server later "
     "loads that snapshot, or receives it by SNAP, and loses the child.",
     sign="After a restart, getChildren omits a znode that exists. After the next snapshot and restart, it is gone. "
@@ -44,6 +49,7 @@ FAILS_ON_ACL = UnmodeledBug(
     affects="3.8.4-3.8.7, since 3.9.2",
     harm=Harm.SERVER_FAILS,
     precondition="a new ACL on a changed znode during a snapshot, then a restart",
+    action=VALIDATE_FIRST,
     trigger="During a snapshot, a client changes a znode or its children, and then gives the znode a new ACL. A server "
     "later fails to load that snapshot.",
     sign=f'The server exits at startup with "Failed to fetch acls". {WARNED}',
@@ -59,6 +65,7 @@ BREAKS_ACL = UnmodeledBug(
     affects="3.4.9-3.4.14, since 3.5.2",
     harm=Harm.SERVERS_DIVERGE,
     precondition="two znodes that get one new ACL during a snapshot, then a restart",
+    action=VALIDATE_FIRST,
     trigger="Two znodes get the same new ACL during a snapshot. After a server loads that snapshot, one is unusable.",
     sign=f'Reads and writes of a znode fail with MarshallingError, and the log has "ACL not available". {WARNED}',
     sentence="Replay gives an ACL the key that a znode of the snapshot already holds, and then releases that key.",
@@ -78,21 +85,6 @@ OMITS_ACL = UnmodeledBug(
     source="DataTree.createNode",
     reason="the model has no ACLs",
 )
-TEARS_MULTI = UnmodeledBug(
-    name="torn-multi",
-    title="an older release applies only part of a multi",
-    affects="up to 3.7.1, 3.8.0-3.8.1",
-    harm=Harm.WRITE_LOST,
-    precondition="a multi with a create2 that a newer release has committed, during an upgrade or before a rollback",
-    trigger="A leader of 3.7.2, 3.8.2 or later commits a multi that has a create2. An older follower, or a server "
-    "after a rollback, omits that operation and the following ones.",
-    sign='"Digests are not matching" (3.6 and later). `zabcheck validate` names the znodes.',
-    sentence="A newer leader logs a create2 within a multi as such. An older server abandons the multi there, and "
-    "logs that only at DEBUG.",
-    source="DataTree.processTxn",
-    reproduced_on=("3.8.0", "3.8.1"),
-    reason="the model has one release, and does not interpret transactions",
-)
 
 UNMODELED = (
     UNLINKS_ZNODE,
@@ -105,7 +97,8 @@ UNMODELED = (
         harm=Harm.WRITE_LOST,
         precondition="the admin command `restore`, then an election",
         feature=Feature.ADMIN_SERVER,
-        action="stop all servers and copy the backup into place, instead of using `restore`",
+        action="instead of `restore`, stop all servers, move the contents of every version-2 aside, and copy the "
+        "backup to each dataDir/version-2/snapshot.ZXID",
         trigger="An operator restores a backup with the admin command. At the next election, the servers return to "
         "their former data, and lose all writes since the restore.",
         sign='"Restored to a new database". `zabcheck validate` warns from that line on.',
@@ -115,7 +108,22 @@ UNMODELED = (
         reproduced_on=("3.9.2", "3.9.6"),
         reason="the model has no admin commands",
     ),
-    TEARS_MULTI,
+    UnmodeledBug(
+        name="torn-multi",
+        title="an older release applies only part of a multi",
+        affects="up to 3.7.1, 3.8.0-3.8.1",
+        harm=Harm.WRITE_LOST,
+        precondition="an upgrade or a rollback, and a multi with a create2 from the newer release",
+        action="stop all clients during an upgrade, and never start an older release on a newer one's logs",
+        trigger="A leader of 3.7.2, 3.8.2 or later commits a multi that has a create2. An older follower, or a server "
+        "after a rollback, omits that operation and the following ones.",
+        sign='"Digests are not matching" (3.6 and later). `zabcheck validate` names the znodes.',
+        sentence="A newer leader logs a create2 within a multi as such. An older server abandons the multi there, and "
+        "logs that only at DEBUG.",
+        source="DataTree.processTxn",
+        reproduced_on=("3.8.0", "3.8.1"),
+        reason="the model has one release, and does not interpret transactions",
+    ),
     UnmodeledBug(
         name="ZOOKEEPER-3644",
         title="snapshot.trust.empty skips the transaction log",
