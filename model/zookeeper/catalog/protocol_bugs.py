@@ -268,7 +268,7 @@ PROTOCOL_BUGS = (
         sentence="A follower applies its log to its data tree before it stops its log thread. No leader truncates "
         "what that thread still writes. The fix for ZOOKEEPER-4712 corrects this order.",
         switches={"log_thread": LogThread.STOPPED_AFTER},
-        caught_by=("P2", "MemDisk", "ProcessConsistency"),
+        caught_by=("P2", "ProcessConsistency"),
         source="LearnerZooKeeperServer.shutdown",
         reproduced_on=("3.6.2",),
     ),
