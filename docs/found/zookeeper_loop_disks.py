@@ -28,8 +28,8 @@ IMAGE_SIZE = "320M"  # sparse; XFS needs 300 MB
 class Disks:
     """The disks of servers 1 to 3. Each is the file ``disk.img`` in the server's home, mounted on its dataDir."""
 
-    def __init__(self, ensemble: Ensemble) -> None:
-        self._ensemble, self._written_back_at = ensemble, time.monotonic()
+    def __init__(self, ensemble: Ensemble, options: str) -> None:
+        self._ensemble, self._options, self._written_back_at = ensemble, options, time.monotonic()
 
     def write_back(self) -> None:
         """Sync these file systems, as the kernel does by default within about 30 s of a write."""
@@ -47,14 +47,14 @@ class Disks:
         for home in homes:
             _unmount(home)
             (home / "copy.img").replace(home / "disk.img")
-            _mount(home)
+            _mount(home, self._options)
         names = " and ".join(f"server {sid}" for sid in sids)
         print(f"{names} lost power, {age:.0f} s after the last write-back", flush=True)
 
 
 @contextmanager
-def mount_disks(ensemble: Ensemble, file_system: str) -> Iterator[Disks]:
-    """Give each server a new file system with default options. On exit, close the ensemble and unmount them."""
+def mount_disks(ensemble: Ensemble, file_system: str, options: str) -> Iterator[Disks]:
+    """Give each server a new file system with mount ``options``. On exit, close the ensemble and unmount them."""
     if not shutil.which(mkfs := f"mkfs.{file_system}"):
         raise SetupError(f"{mkfs} is not on PATH; install it, because this scenario runs on {file_system}")
     # Even after SIGKILL, the kernel frees the mounts and loop devices once the namespace has no process.
@@ -68,14 +68,14 @@ def mount_disks(ensemble: Ensemble, file_system: str) -> Iterator[Disks]:
             _run("truncate", "--size", IMAGE_SIZE, home / "disk.img")
             _run(mkfs, "-q", home / "disk.img")
             cleanup.callback(_unmount, home)
-            _mount(home)
+            _mount(home, options)
             (home / "data/myid").write_text(f"{sid}\n", encoding="ascii")
         cleanup.callback(ensemble.close)
-        yield Disks(ensemble)
+        yield Disks(ensemble, options)
 
 
-def _mount(home: Path) -> None:
-    _run("mount", "-o", "loop", home / "disk.img", home / "data")
+def _mount(home: Path, options: str) -> None:
+    _run("mount", "-o", f"loop,{options}", home / "disk.img", home / "data")
 
 
 def _unmount(home: Path) -> None:

@@ -158,11 +158,13 @@ def judge(holders: list[int], expected: tuple[int, ...]) -> Verdict:
     return Outcome.REPRODUCED, f"the {damage} on {wrong}"
 
 
-def on_disks(file_system: str, steps: Callable[[Ensemble, Disks, KazooClient], Verdict]) -> Scenario:
+def on_disks(
+    file_system: str, steps: Callable[[Ensemble, Disks, KazooClient], Verdict], options: str = "defaults"
+) -> Scenario:
     """Return a scenario that runs ``steps`` with a client of leader 3, once all disks have the same history."""
 
     def run_scenario(ensemble: Ensemble) -> Verdict:
-        with mount_disks(ensemble, file_system) as disks:
+        with mount_disks(ensemble, file_system, options) as disks:
             ensemble.bootstrap(disk_faults=True)
             client = ensemble.connect(3)
             ensemble.create(client, "/base", b"")
@@ -180,6 +182,7 @@ SCENARIOS = {
     "trunc-snapshot": on_disks("ext4", run_trunc_snapshot),
     "epoch-rename": on_disks("xfs", run_epoch_rename),
     "unsynced-truncation": on_disks("btrfs", run_unsynced_truncation),
+    "sync-mount": on_disks("ext4", run_unsynced_record, "sync,dirsync"),
 }
 
 if __name__ == "__main__":

@@ -25,6 +25,9 @@ from zabcheck.model.zookeeper.catalog.versions import is_in_ranges, resolve_rele
 
 FOUND = Path(__file__).parents[2] / "docs/found"
 NOT_REPRODUCED, REPRODUCED, SETUP_ERROR, UNDECIDED = range(4)
+NEEDS_LOOP_DEVICES = pytest.mark.skipif(
+    not os.access("/dev/loop-control", os.W_OK), reason="needs loop devices"
+)
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the scripts need Linux")
 
@@ -234,14 +237,8 @@ def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load
         ("interrupted_recovery snapshot --control --jars 3.9.6", "not reproduced", 1),
         ("interrupted_recovery handler --jars 3.9.6", "acceptedEpoch of server 3 was 3, is 2", 1),
         ("interrupted_recovery handler --control --jars 3.9.6", "not reproduced", 1),
-        pytest.param(
-            "power_loss unsynced-record",
-            "get /t -> NoNode",
-            2,
-            marks=pytest.mark.skipif(
-                not os.access("/dev/loop-control", os.W_OK), reason="needs loop devices"
-            ),
-        ),
+        pytest.param("power_loss unsynced-record", "get /t -> NoNode", 2, marks=NEEDS_LOOP_DEVICES),
+        pytest.param("power_loss sync-mount", "not reproduced", 1, marks=NEEDS_LOOP_DEVICES),
     ],
 )
 def test_a_script_reproduces_its_bug(script, evidence, count):
