@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import groupby
 from textwrap import wrap
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +18,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import Scope, model
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Mapping
+    from collections.abc import Container, Iterable, Iterator, Mapping
 
     from zabcheck.checker.dsl.model import ViolationContext
     from zabcheck.model.zookeeper.catalog.bugs import Bug
@@ -146,20 +145,29 @@ def find_causes(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
         if violated.reproduces_in(fixed):
             return [FAILED_WRITE_BUG]
 
-    def rank(bug: Bug) -> tuple[bool, bool]:
-        return bug.name not in violated.variants, violated.property not in bug.caught_by
+    def select_sufficient(bugs: Iterable[Bug]) -> list[Bug]:
+        return [
+            bug
+            for bug in bugs
+            if violated.reproduces_in(replace(fixed, changed=(*fixed.changed, *bug.switches.items())))
+        ]
 
-    def is_sufficient(bug: Bug) -> bool:
-        return violated.reproduces_in(replace(fixed, changed=(*fixed.changed, *bug.switches.items())))
+    requested = (bug for bug in suspects if bug.name in violated.variants)
+    expected = (bug for bug in suspects if violated.property in bug.caught_by)
+    if sufficient := select_sufficient(requested) or select_sufficient(expected):
+        return sufficient
+    necessary = _select_necessary(suspects, scope, violated)
+    return select_sufficient(necessary or suspects) or necessary
 
-    def is_necessary(bug: Bug) -> bool:
-        remedy = tuple((switch, getattr(fixed.switches, switch)) for switch in bug.switches)
-        return not violated.reproduces_in(replace(scope, changed=(*scope.changed, *remedy)))
 
-    for _, group in groupby(sorted(suspects, key=rank), key=rank):
-        if sufficient := list(filter(is_sufficient, group)):
-            return sufficient
-    return list(filter(is_necessary, suspects))
+def _select_necessary(bugs: list[Bug], scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
+    """Return those of ``bugs`` whose fix makes a counterexample impossible. Bisection saves most of the replays."""
+    remedies = ((name, getattr(RELEASE_SWITCHES[FIXED], name)) for bug in bugs for name in bug.switches)
+    if not bugs or violated.reproduces_in(replace(scope, changed=(*scope.changed, *remedies))):
+        return []
+    if not (half := len(bugs) // 2):
+        return bugs
+    return [bug for part in (bugs[:half], bugs[half:]) for bug in _select_necessary(part, scope, violated)]
 
 
 def _list_suspects(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
