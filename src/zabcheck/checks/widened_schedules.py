@@ -71,7 +71,7 @@ class Run:
     """A run of the model on an ordinary state object, which is much faster than the interpreter."""
 
     def __init__(self, scope: Scope, guarantee: str) -> None:
-        self._scope, self._starts = scope, list_starts(scope)
+        self.scope, self._starts = scope, list_starts(scope)
         self._conditions = model.properties[guarantee].instantiate(scope)
         self._state = self._starts[0].build_state(scope)
         self.initial = 0  # the index of the initial state
@@ -84,7 +84,7 @@ class Run:
             own = start.disks[sid].log.zxid
             others = [disk.log.zxid for other, disk in start.disks.items() if other != sid]
             if own > max(others) if is_longer else own < min(others):
-                self.initial, self._state = index, start.build_state(self._scope)
+                self.initial, self._state = index, start.build_state(self.scope)
                 return
         raise _RunEnded
 
@@ -93,7 +93,7 @@ class Run:
         transition = model.transitions[name]
         # The model rules out some faults by their domain, and not by a guard.
         if transition.fault and all(
-            each.arguments != arguments for each in transition.instantiate(self._scope)
+            each.arguments != arguments for each in transition.instantiate(self.scope)
         ):
             return False
         if not try_step(transition.function, self._state, *arguments):
@@ -110,7 +110,7 @@ class Run:
 
     def iterate_states(self) -> Iterator[State]:
         """Repeat the run and yield its states. Each is valid only until the next is requested."""
-        yield (state := self._starts[self.initial].build_state(self._scope))
+        yield (state := self._starts[self.initial].build_state(self.scope))
         for name, arguments in self.steps:
             try_step(model.transitions[name].function, state, *arguments)
             yield state
@@ -169,7 +169,9 @@ def _truncate_committed(run: Run, quorums: Quorums) -> None:
     """The old quorum commits a write. The shared servers reconnect before the leader applies it, and truncate it."""
     leader, followers = quorums.leader, [sid for sid in quorums.old if sid != quorums.leader]
     # A server can rejoin only while a quorum without it follows the leader.
-    run.fail_over(tuple(sorted({*quorums.old, *quorums.new})))
+    both = frozenset((*quorums.old, *quorums.new))
+    may_rejoin = all(run.scope.is_quorum(both - {sid}) for sid in quorums.shared)
+    run.fail_over(tuple(sorted(both)) if may_rejoin else run.scope.voters)
     for sid in followers:
         run.start_serving(sid, leader)
     run.take("leader_process_request", leader)
