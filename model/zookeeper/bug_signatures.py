@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.zookeeper.state.messages import Role
+from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 EPOCH_BEFORE_HISTORY = ("ZOOKEEPER-4643",)
 # ... or which its own ACK of NEWLEADER helped to commit. No release has both of these bugs.
 ACK_BEFORE_HISTORY = ("ZOOKEEPER-3911", "ZOOKEEPER-4646")
-# A follower keeps those transactions for its log, but returns to LOOKING without having applied them.
+# A follower logs those transactions, or proposals that came with them, but returns to LOOKING without applying them.
 UNAPPLIED_HISTORY = ("unapplied-diff",)
 # A server whose log write fails keeps a transaction in its tree only.
 UNLOGGED_TREE = ("ZOOKEEPER-4882",)
@@ -34,6 +35,7 @@ class _Copies(NamedTuple):
     """Where a server has its transactions in one state, and the facts about that state that the tests need."""
 
     role: Role
+    is_syncing: bool
     current_epoch: int
     tree: frozenset[Txn]
     disk: frozenset[Txn]
@@ -52,6 +54,7 @@ def _read_copies(state: State) -> list[_Copies]:
     return [
         _Copies(
             me.role,
+            me.phase is Phase.SYNCHRONIZATION,
             me.current_epoch,
             frozenset(me.tree.log),
             frozenset(me.disk.log),
@@ -78,7 +81,10 @@ def _match_run(run: Iterable[_Copies]) -> Iterator[str]:
         if dropped - committed_earlier:
             yield from ACK_BEFORE_HISTORY
         if before.role is not Role.LOOKING and after.role is Role.LOOKING:
-            if (history & (after.disk | after.unlogged)) - after.tree:
+            proposals = {
+                txn for txn in after.disk if before.is_syncing and txn.zxid.epoch == after.current_epoch
+            }
+            if (history & (after.disk | after.unlogged) | proposals) - after.tree:
                 yield from UNAPPLIED_HISTORY
             if after.write_failures > before.write_failures and after.tree - after.disk:
                 yield from UNLOGGED_TREE

@@ -46,11 +46,11 @@ def test_3_8_0_has_each_remix_bug(name: str) -> None:
     result = check_release("3.8.0", (prop,), **bounds)
     assert result.properties[prop].verdict == "violated"
     assert result.counterexample.property == prop
-    # Both bugs lose a committed transaction, and ZOOKEEPER-4646 has the shorter counterexample.
-    shortest = "ZOOKEEPER-4646" if name == "ZOOKEEPER-4643" else name
+    # Both bugs lose a committed transaction, and unapplied-diff has the shorter counterexample.
+    shortest = "unapplied-diff" if name == "ZOOKEEPER-4643" else name
     (known_bug,) = result.known_bugs
     assert known_bug.name == shortest
-    assert known_bug.url.endswith(f"/{shortest}")
+    assert known_bug.url == ("" if shortest != name else f"https://issues.apache.org/jira/browse/{name}")
     assert result.remarks[0] == f"known bug {shortest}: {known_bug.history}"
 
 
