@@ -362,11 +362,11 @@ PROTOCOL_BUGS = (
         name="ZOOKEEPER-2355",
         title="the last zxid advances before a DIFF arrives",
         affects="up to 3.4.10, 3.5.0-3.5.3",
-        harm=Harm.SERVERS_DIVERGE,
+        harm=Harm.WRITE_LOST,
         faults=(DISCONNECT,),
         precondition="a lagging follower that joins",
         trigger="A connection breaks during synchronization. The follower then lacks writes and keeps deleted "
-        "znodes.",
+        "znodes. In 3.4.10 and 3.5.3, it can win the next election without those writes.",
         sentence="On DIFF, a follower advances its last zxid before the missing transactions arrive.",
         switches={"diff_sets_zxid": True},
         caught_by=("MemDisk", "CommittedEventually"),
