@@ -485,6 +485,30 @@ PROTOCOL_BUGS = (
         caught_by=("MemDisk",),
     ),
     Bug(
+        name="ZOOKEEPER-1465",
+        title="SNAP replaces TRUNC and leaves a logged write",
+        affects="3.4.0-3.4.3",
+        harm=Harm.FAILED_WRITE_RETURNS,
+        faults=(DISCONNECT,),
+        precondition="an uncommitted write, two elections, and a later restart",
+        trigger="A leader that has no write since its last snapshot synchronizes a server with an uncommitted write. "
+        "After a restart, only that server returns the write.",
+        sentence="A leader whose reloaded committedLog is empty sends SNAP to every learner, so a learner that is "
+        "ahead keeps a discarded proposal in its log. The issue reports only the cost of these snapshots.",
+        switches={"empty_diff_always": False, "retains_database": False},
+        needs={
+            "storage": "fine",
+            "start": "divergent",
+            "history": 2,
+            "transactions": 0,
+            "crashes": 0,
+            "timeouts": 1,
+            "grain": "coarse",
+            "discovery": "coarse",
+        },
+        caught_by=("P2",),
+    ),
+    Bug(
         name="ZOOKEEPER-1549",
         title="TRUNC leaves a transaction in a snapshot",
         affects="3.4.0-3.4.5, since 3.5.0",

@@ -75,6 +75,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-4394", "CommitConsistent", {}, 33, 117565),
     Caught("ZOOKEEPER-3023", "StateConsistent", {}, 33, 117565),
     Caught("ZOOKEEPER-3023", "CommitConsistency", {}, 33, 117565),
+    Caught("ZOOKEEPER-1465", "P2", {"crashes": 0}, 11, 24280),
     Caught("unapplied-diff", "P1s", {}, 13, 247746),
     Caught("unapplied-diff", "LeaderLogCompleteness", {}, 9, 10041),
     Caught("log-after-fast-forward", "P2", {}, 30, 76100),
