@@ -51,6 +51,7 @@ def list_catalog_errors(scope, guarantee):
     if result.distinct_states > MAX_CHEAP_STATES:
         return []
     remedies = {name: getattr(RELEASE_SWITCHES[FIXED], name) for bug in named for name in bug.switches}
+    remedies.pop("retains_database", None)  # ZOOKEEPER-1465 needs this switch, but its fix did not change it
     return list_catalog_errors(replace(scope, changed=(*scope.changed, *remedies.items())), guarantee)
 
 
