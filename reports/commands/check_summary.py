@@ -240,7 +240,10 @@ def _describe_search_size(result: CheckResult) -> str:
     reduction = " after symmetry reduction" if result.symmetric_states else ""
     reduction += " after reductions" if result.reductions else ""
     size = f"{format_count(result.distinct_states, 'distinct state')}{reduction}, depth {result.depth:,}, {duration}"
-    is_shortest = result.counterexample is not None and result.counterexample.since is None
+    # A replayed schedule has no states.
+    is_shortest = bool(
+        result.distinct_states and result.counterexample and result.counterexample.since is None
+    )
     return size + "; no shorter trace exists" * is_shortest
 
 

@@ -11,24 +11,25 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
-from zabcheck.model.zookeeper.catalog.bugs import UNMODELED_BUGS
-from zabcheck.model.zookeeper.catalog.defects import HARM_LABELS, NO_ACTION, UPGRADE_ACTION, UPGRADE_STEPS
-from zabcheck.model.zookeeper.catalog.releases import compare_with_newest
-from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.tty.console import print_heading, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, label_warnings, print_fields, print_next_commands
+from zabcheck.traces.results.release_check import (
+    HARM_LABELS,
+    NEWEST_RELEASE,
+    NO_ACTION,
+    UPGRADE_ACTION,
+    UPGRADE_STEPS,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from rich.console import Console
 
-    from zabcheck.model.zookeeper.catalog.defects import Bug
-    from zabcheck.model.zookeeper.catalog.releases import Upgrade
-    from zabcheck.traces.results.release_check import ReleaseCheck
+    from zabcheck.traces.results.release_check import Bug, ReleaseCheck, Upgrade
 
     JsonObject = Mapping[str, Any]
 
@@ -41,12 +42,11 @@ CATALOG_NOTE = Field(
 LABEL_WIDTH = len("Reproduce")
 # The other bugs are only named, so that `zabcheck bugs` fits one screen.
 MAX_BUG_ROWS = 8
-MAX_UPGRADE_NAMES = 2
 
 
 def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
     """Return the JSON description of a bug, with the command that reproduces it and the remedy for ``release``."""
-    not_modeled = UNMODELED_BUGS.get(bug.name, "")
+    not_modeled = getattr(bug, "reason", "")
     return serialize(bug, json_keys.BUG) | {
         "affects": f"{bug.affects} (open)" if bug.is_open else bug.affects,
         "remedy": bug.describe_fix(release),
@@ -59,7 +59,7 @@ def serialize_upgrade(upgrade: Upgrade | None) -> dict[str, Any] | None:
     if upgrade is None:
         return None
     fixes, adds = ([bug.name for bug in bugs] for bugs in (upgrade.fixes, upgrade.adds))
-    return {"release": upgrade.release, "fixes": fixes, "adds": adds, "steps": UPGRADE_STEPS}
+    return {"release": upgrade.release, "fixes": fixes, "adds": adds, "steps": upgrade.steps}
 
 
 def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
@@ -113,18 +113,15 @@ def _count_data_bugs(bugs: Sequence[JsonObject]) -> int:
 def _describe_upgrade(upgrade: Upgrade | None) -> Field:
     """Return the line that says what the newest cataloged release fixes and what it adds."""
     if upgrade is None:
-        return Field(
-            "Upgrade", f"no later release up to {NEWEST_RELEASE}, where the catalog ends, fixes one of these"
-        )
-    changes = f"{upgrade.release} fixes {_name_worst(upgrade.fixes)}. It adds {_name_worst(upgrade.adds)}"
-    return Field("Upgrade", f"{changes}. {UPGRADE_STEPS}")
+        return Field("Upgrade", f"{NEWEST_RELEASE}, the newest release in the catalog, fixes none of these")
+    changes = (
+        f"{upgrade.release} fixes {_name_worst(upgrade.fixes, 2)}. It adds {_name_worst(upgrade.adds, 3)}"
+    )
+    return Field("Upgrade", f"{changes}. {upgrade.steps}")
 
 
-def _name_worst(bugs: Sequence[Bug]) -> str:
-    names = [
-        f"{bug.name} ({bug.harm.label}{' without a fault' * (not bug.faults)})"
-        for bug in bugs[:MAX_UPGRADE_NAMES]
-    ]
+def _name_worst(bugs: Sequence[Bug], limit: int) -> str:
+    names = [f"{bug.name} ({bug.harm.label}{' without a fault' * (not bug.faults)})" for bug in bugs[:limit]]
     more = [f"{len(bugs) - len(names)} more"] * (len(bugs) > len(names))
     return join_with_and([*names, *more]) or "no cataloged bug"
 
@@ -140,32 +137,41 @@ def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, 
         if (names := [bug["name"] for bug in group])
     ]
     exclusions = f"{join_with_and(reasons)}, if all servers have these settings" if reasons else "no bug"
-    finding = " can lose a committed write" if result.trace else f": {result.reason}"
-    count = f"{format_count(_count_data_bugs(bugs), 'known bug')} can {DATA_HARM_PHRASE}, listed worst first"
-    legend = '"replayed" has a counterexample on the model of this ensemble; "may apply" is not ruled out'
+    finding = (
+        f" can {result.properties[result.trace.property].fault}" if result.trace else f": {result.reason}"
+    )
+    count = (
+        f"{_count_data_bugs(bugs)} can {DATA_HARM_PHRASE}, worst first. A bug that is "
+        '"replayed" has a counterexample on the model of this ensemble; one that "may apply" is not ruled out'
+    )
     return Summary(
         result.verdict,
         f"{result.subject}{finding}",
         (
             *label_warnings(result.warnings),
-            *((Field("Bugs", count), _describe_upgrade(result.upgrade)) if bugs else ()),
+            *((Field("Known bugs", count), _describe_upgrade(result.upgrade)) if bugs else ()),
         ),
         lambda console: _print_advice(console, bugs),
-        (Field("Excluded", exclusions), Field("Status", legend), CATALOG_NOTE),
+        (Field("Excluded", exclusions), CATALOG_NOTE),
         next_commands=(*[("Details", f"zabcheck bugs {bug['name']}") for bug in bugs[:1]], *commands),
         warnings=result.warnings,
     )
 
 
 def print_release(
-    console: Console, release: JsonObject, unmodeled: Sequence[JsonObject] = (), added: Sequence[str] = ()
+    console: Console,
+    release: JsonObject,
+    unmodeled: Sequence[JsonObject] = (),
+    added: Sequence[str] = (),
+    *,
+    upgrade: Upgrade | None = None,
 ) -> None:
-    """Print the known bugs of a release, and what an upgrade changes. The last two arguments are deprecated."""
+    """Print the known bugs of a release, and what an upgrade changes. ``added`` is deprecated, and ignored."""
     del added
     bugs = release.get("all_bugs") or [*release["known_bugs"], *unmodeled]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
-    upgrade = [_describe_upgrade(compare_with_newest(release["name"]))] if bugs else []
-    print_fields(console, (*label_warnings(release.get("remarks", ())), *upgrade), LABEL_WIDTH)
+    advice = [_describe_upgrade(upgrade)] if bugs else []
+    print_fields(console, (*label_warnings(release.get("remarks", ())), *advice), LABEL_WIDTH)
     _print_advice(console, bugs)
     print_fields(console, (CATALOG_NOTE,), LABEL_WIDTH)
     if bugs:
@@ -237,7 +243,10 @@ def print_bug(console: Console, bug: JsonObject) -> None:
 
 
 def print_release_table(
-    console: Console, releases: Sequence[JsonObject], bugs: Mapping[str, Sequence[JsonObject]]
+    console: Console,
+    releases: Sequence[JsonObject],
+    bugs: Mapping[str, Sequence[JsonObject]],
+    upgrades: Mapping[str, Upgrade | None] | None = None,
 ) -> None:
     """Print the bug counts of each release line, and what an upgrade changes."""
     headline = f"Known bugs by release, and the data bugs that an upgrade to {NEWEST_RELEASE} fixes and adds"
@@ -247,9 +256,9 @@ def print_release_table(
     print_wrapped(console, Text(heading, style="dim"), indent=0)
     rows: dict[tuple[str, str], list[tuple[str | int, ...]]] = {}
     for name in (release["name"] for release in releases):
-        upgrade = compare_with_newest(name)
+        upgrade = (upgrades or {}).get(name)
         fixes, adds = (
-            [bug.name for bug in each if bug.harms_data] for each in (upgrade or (name, [], []))[1:]
+            [bug.name for bug in each if bug.harms_data] for each in (upgrade or (name, [], []))[1:3]
         )
         counts = len(bugs[name]), _count_data_bugs(bugs[name]), len(fixes), len(adds)
         rows.setdefault((name.rpartition(".")[0] or name, "".join(adds[:1])), []).append((name, *counts))

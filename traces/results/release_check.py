@@ -1,15 +1,32 @@
-"""The result of checking a release against a zoo.cfg."""
+"""The result of checking a release against a zoo.cfg, and the terms of the catalog that its report needs."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal, NamedTuple
+from typing import Literal, NamedTuple
 
 from zabcheck.checker.result import CheckResult
+from zabcheck.model.zookeeper.catalog.defects import (
+    HARM_LABELS,
+    NO_ACTION,
+    UPGRADE_ACTION,
+    UPGRADE_STEPS,
+    Bug,
+)
+from zabcheck.model.zookeeper.catalog.releases import Upgrade
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
 
-if TYPE_CHECKING:
-    from zabcheck.model.zookeeper.catalog.defects import Bug
-    from zabcheck.model.zookeeper.catalog.releases import Upgrade
+__all__ = [
+    "HARM_LABELS",
+    "NEWEST_RELEASE",
+    "NO_ACTION",
+    "UPGRADE_ACTION",
+    "UPGRADE_STEPS",
+    "Bug",
+    "Exposure",
+    "ReleaseCheck",
+    "Upgrade",
+]
 
 
 class Exposure(NamedTuple):

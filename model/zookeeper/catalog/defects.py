@@ -68,16 +68,17 @@ class Feature(StrEnum):
     RECONFIG = "reconfig"
     OBSERVERS = "observers"
     OBSERVER_MASTERS = "observerMasterPort"
-    ADMIN_SERVER = "the AdminServer"
+    RESTORE = "restore"  # the admin command
 
 
 CRASH, DISCONNECT, DISK_ERROR, POWER_LOSS = Fault
 NO_ACTION = "none known"
-UPGRADE_ACTION = f"upgrade to {NEWEST_RELEASE}, with the steps under Upgrade"
+UPGRADE_ACTION = f"upgrade to {NEWEST_RELEASE}, but see Upgrade first"
+ON_COPIES = "on a copy of all servers' data and zoo.cfg. Follow its plan and warnings"
 # A plain rolling upgrade can lose znodes by replay-unlinks-znode and by torn-multi.
 UPGRADE_STEPS = (
-    f"To upgrade, stop the clients. Before each server starts on {NEWEST_RELEASE}, run `zabcheck validate --release "
-    f"{NEWEST_RELEASE}` on all servers' dataDir and zoo.cfg, and do what it says"
+    f"To upgrade from 3.6 or later, stop the clients. Before each server starts on {NEWEST_RELEASE}, "
+    f"run `zabcheck validate DIR --release {NEWEST_RELEASE}` {ON_COPIES}"
 )
 
 
@@ -111,7 +112,7 @@ class Bug(Defect):
     harm: Harm
     trigger: str  # the events that lead to the bug, for operators
     faults: tuple[Fault, ...] = ()  # the fewest that are known to cause the harm
-    precondition: str = ""  # what else the harm needs, as a noun phrase
+    precondition: str = ""  # what else the harm needs
     feature: Feature | None = None  # without which the bug cannot occur
     action: str = NO_ACTION  # besides an upgrade; it has been carried out on real servers
     sign: str = ""  # known symptoms in logs and recordings

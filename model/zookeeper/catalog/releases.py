@@ -6,6 +6,7 @@ import dataclasses
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED
+from zabcheck.model.zookeeper.catalog.defects import UPGRADE_STEPS
 from zabcheck.model.zookeeper.catalog.switches import (
     NEWLEADER_STEPS,
     LogThread,
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
     from zabcheck.model.zookeeper.catalog.defects import Bug, Feature
 
+UNTRIED = "No steps were tried from this release, and a rolling upgrade can fail or lose znodes"
 # Differences that are not known bugs, and the values of switches that several bugs share.
 SWITCHES_BY_RANGE: dict[str, dict[str, Any]] = {
     "3.4.0-3.4.9, 3.5.0-3.5.2": {
@@ -71,6 +73,7 @@ class Upgrade(NamedTuple):
     release: str
     fixes: list[Bug]
     adds: list[Bug]
+    steps: str
 
 
 def compare_with_newest(release: str, unused: Container[Feature | None] = ()) -> Upgrade | None:
@@ -81,7 +84,11 @@ def compare_with_newest(release: str, unused: Container[Feature | None] = ()) ->
     )
     fixes = [bug for bug in old if bug not in new]
     adds = [bug for bug in new if bug not in old]
-    return Upgrade(NEWEST_RELEASE, fixes, adds) if fixes and release != MASTER else None
+    if not fixes or release == MASTER:
+        return None
+    return Upgrade(
+        NEWEST_RELEASE, fixes, adds, UPGRADE_STEPS if is_in_ranges(release, "since 3.6.0") else UNTRIED
+    )
 
 
 def find_upgrade_target(release: str) -> str | None:

@@ -11,6 +11,7 @@ from zabcheck.model.zookeeper.catalog.defects import (
     CRASH,
     DISCONNECT,
     DISK_ERROR,
+    ON_COPIES,
     POWER_LOSS,
     Feature,
     Harm,
@@ -19,10 +20,7 @@ from zabcheck.model.zookeeper.catalog.defects import (
 
 NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
 NO_LOCKS = "the model has no locks"
-VALIDATE_FIRST = (
-    "before you start a server, pause writes, run `zabcheck validate` on all servers' dataDir and zoo.cfg, and do what "
-    "it says"
-)
+VALIDATE_FIRST = f"before you start a server, pause writes, and run `zabcheck validate DIR` {ON_COPIES}"
 WARNED = "`zabcheck validate` warns of this bug before the restart."
 
 # `traces.disks.loader` predicts these four from a data directory, and takes their releases from here.
@@ -31,7 +29,7 @@ UNLINKS_ZNODE = UnmodeledBug(
     title="replay leaves a znode out of its parent",
     affects="3.8.5-3.8.7, since 3.9.4",
     harm=Harm.WRITE_LOST,
-    precondition="a znode and its child recreated during a snapshot, then a restart or a SNAP",
+    precondition="a znode deleted and created again with a child during a snapshot, then a restart or a SNAP",
     action=VALIDATE_FIRST,
     trigger="A client deletes a znode, creates it again and creates a child, all during a snapshot. A server later "
     "loads that snapshot, or receives it by SNAP, and loses the child.",
@@ -96,9 +94,9 @@ UNMODELED = (
         affects="since 3.9.0",
         harm=Harm.WRITE_LOST,
         precondition="the admin command `restore`, then an election",
-        feature=Feature.ADMIN_SERVER,
-        action="instead of `restore`, stop all servers, move the contents of every version-2 aside, and copy the "
-        "backup to each dataDir/version-2/snapshot.ZXID",
+        feature=Feature.RESTORE,
+        action="instead of `restore`, stop all servers, move the contents of every version-2 aside, and then copy the "
+        "backup to each dataDir/version-2/snapshot.ZXID (its last_zxid, without 0x)",
         trigger="An operator restores a backup with the admin command. At the next election, the servers return to "
         "their former data, and lose all writes since the restore.",
         sign='"Restored to a new database". `zabcheck validate` warns from that line on.',
@@ -113,7 +111,7 @@ UNMODELED = (
         title="an older release applies only part of a multi",
         affects="up to 3.7.1, 3.8.0-3.8.1",
         harm=Harm.WRITE_LOST,
-        precondition="an upgrade or a rollback, and a multi with a create2 from the newer release",
+        precondition="an upgrade or a rollback, and a multi with a create2 that a newer server has logged",
         action="stop all clients during an upgrade, and never start an older release on a newer one's logs",
         trigger="A leader of 3.7.2, 3.8.2 or later commits a multi that has a create2. An older follower, or a server "
         "after a rollback, omits that operation and the following ones.",
@@ -155,7 +153,8 @@ UNMODELED = (
         affects="since 3.4.0",
         harm=Harm.WRITE_LOST,
         faults=(POWER_LOSS,),
-        precondition="a restart, a TRUNC or a new epoch within the last 30 s",
+        precondition="at most 30 s after a restart, a TRUNC or an election, even with forceSync=yes",
+        action="keep dataDir and dataLogDir on ext4 mounted with sync,dirsync, which slows every write",
         trigger="A server loses power within about 30 s of a restart, a TRUNC or a new epoch. It can then lack an "
         "acknowledged write, or have a discarded one.",
         sentence="A server syncs no log record that it finds at startup, no truncation, no snapshot except that of a "
@@ -223,6 +222,7 @@ UNMODELED = (
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(DISCONNECT,),
         precondition="-Dreadonlymode.enabled=true",
+        action="start the servers without that property",
         trigger="With readonlymode.enabled, a server loses its quorum after it has logged a write that the others "
         "discard. Its clients can read that write until it rejoins.",
         sentence="A LOOKING server has applied its whole log to the tree that read-only mode serves.",
@@ -237,6 +237,7 @@ UNMODELED = (
         harm=Harm.SERVERS_DIVERGE,
         precondition="observerMasterPort, and writes while a follower joins",
         feature=Feature.OBSERVER_MASTERS,
+        action="remove observerMasterPort from every zoo.cfg, so that observers connect to the leader",
         trigger="With observerMasterPort, a follower joins while a write is outstanding. Its observers never receive "
         "that write.",
         sentence="A follower does not pass on the proposals that it received before it started its ObserverMaster.",
@@ -250,7 +251,7 @@ UNMODELED = (
         affects="3.7.0-3.8.7, 3.9.0-3.9.2",
         harm=Harm.WRITE_LOST,
         faults=(DISCONNECT,),
-        precondition="a follower that is logging writes",
+        precondition="a follower that is about to acknowledge a write to its leader",
         trigger="A follower loses its leader while it logs writes. Its log thread dies, which can leave a gap in "
         "its log.",
         sign="A NullPointerException in SendAckRequestProcessor.",

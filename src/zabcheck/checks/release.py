@@ -7,12 +7,12 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import prepare_query
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.early_stop import build_empty_result
-from zabcheck.checker.exploration.watchdog import enforce_limits, run_within_limits
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.exploration.watchdog import enforce_limits, poll_deadline, run_within_limits
 from zabcheck.checker.result import append_remarks
 from zabcheck.checks.suite import list_model_flags, make_model_error
 from zabcheck.checks.widening import replay_known_bugs
@@ -26,7 +26,7 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.checker.exploration.query import Query
@@ -34,8 +34,9 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 ALWAYS_RECONFIGURES = "3.5.0-3.5.2"  # these releases have no reconfigEnabled
+LACKS_ORACLE = "up to 3.7.2"
 NOT_REPLAYED = StopReason(
-    StopCause.OTHER, detail="no known counterexample could be replayed on this ensemble"
+    StopCause.OTHER, detail="nothing was searched, and no known counterexample replays on this ensemble"
 )
 
 
@@ -52,49 +53,82 @@ def check_release(
             hint="use `zabcheck check --release 3.9.5 --quorum conf/zoo.cfg`, or name a model, such as failover",
         )
     started, file = time.monotonic(), str(scope["quorum"])
-    query = prepare_query(model, scope, options)
-    release, notes = query.scope.release, query.warning_remarks
-    ensemble = read_ensemble(Path(file))
-    replayed: dict[str, tuple[CheckResult, Query]] = {}
+    plain = build_query(model, {"release": scope["release"]}, options)
+    release, replayed = plain.scope.release, dict[str, tuple["CheckResult", "Query"]]()
+    try:
+        ensemble = read_ensemble(Path(file))
+    except UsageError as error:
+        hints = error.hint, f"`zabcheck releases {release}` lists the bugs without a file"
+        raise UsageError(error.message, hint="; ".join(filter(None, hints))) from error
 
     def replay() -> StopReason:
-        for name, its_query, its_result in replay_known_bugs(release, file, options):
-            replayed[name] = its_result, its_query
+        # An older release ignores oraclePath, so its quorums may differ from those that were read.
+        if not (ensemble.has_oracle and _is_among(release, LACKS_ORACLE)):
+            for name, its_query, its_result in replay_known_bugs(scope["release"], file, options, ensemble):
+                replayed[name] = its_result, its_query
+        poll_deadline()  # a limit also ends the replays
         return NOT_REPLAYED
 
     with enforce_limits(options.limits):
         reason = run_within_limits(replay, lambda reason: reason)
-    seconds = time.monotonic() - started
-    empty = replace(
-        build_empty_result(model.name, options, "interpreted", reason, seconds), chosen=query.chosen
+    empty = build_empty_result(model.name, options, "interpreted", reason, 0.0)
+    result, query = next(
+        iter(replayed.values()), (replace(empty, chosen=plain.chosen | {"quorum": file}), plain)
     )
-    result, query = next(iter(replayed.values()), (empty, query))
     unused = find_unused_features(ensemble, release)
     exposures = tuple(
         Exposure(bug, bug.name in replayed, unused.get(bug.feature, "")) for bug in list_known_bugs(release)
     )
-    settings = (f"{file} has {each}" for each in find_unmodeled_settings(ensemble.settings) if each.guarantee)
-    warnings = (*notes, *(Remark(RemarkKind.WARNING, text) for text in settings))
-    size = f"{format_count(len(ensemble.voters), 'voter')}"
-    size += f" and {format_count(len(ensemble.observers), 'observer')}" * bool(ensemble.observers)
-    result = replace(result, subject=f"ZooKeeper {release} with {size}", seconds=seconds)
+    # Even a note on the release is a warning here, because the patches of one line have different bugs.
+    warnings = [*plain.remarks, *plain.warnings, *_list_warnings(ensemble, file)]
+    warnings += (
+        [f"some bugs were not replayed, because {reason}"] if replayed and reason != NOT_REPLAYED else []
+    )
+    remarks = [Remark(RemarkKind.WARNING, text) for text in warnings if text not in result.warnings]
+    if names := [each.bug.name for each in exposures if each.bug.harms_data and not each.exclusion]:
+        text = f"these known bugs can lose or corrupt data in this ensemble, worst first: {', '.join(names)}"
+        remarks.append(Remark(RemarkKind.NOT_COVERED, text))
+    result = replace(
+        append_remarks(
+            replace(result, remarks=tuple(r for r in result.remarks if r not in plain.remarks)), *remarks
+        ),
+        subject=f"ZooKeeper {release} with {_describe_size(ensemble)}",
+        seconds=time.monotonic() - started,
+    )
     upgrade = compare_with_newest(release, unused)
-    return ReleaseCheck(
-        **vars(append_remarks(result, *warnings)), release=release, exposures=exposures, upgrade=upgrade
-    ), query
+    return ReleaseCheck(**vars(result), release=release, exposures=exposures, upgrade=upgrade), query
+
+
+def _is_among(release: str, ranges: str) -> bool:
+    return release != FIXED and is_in_ranges(release, ranges)
+
+
+def _describe_size(ensemble: EnsembleConfig) -> str:
+    observers = f" and {format_count(len(ensemble.observers), 'observer')}" * bool(ensemble.observers)
+    dynamic_file = "".join(f" (in {name})" for name in ensemble.files[1:])
+    return f"{format_count(len(ensemble.voters), 'voter')}{observers}{dynamic_file}"
+
+
+def _list_warnings(ensemble: EnsembleConfig, file: str) -> Iterator[str]:
+    for setting in find_unmodeled_settings(ensemble.settings):
+        if setting.guarantee and setting.key != Feature.OBSERVER_MASTERS:  # that one has a row
+            yield f"remove {setting.key} from {file} unless you accept that {setting.effect}"
+    yield from (f"in {file}: {warning}" for warning in ensemble.warnings)
 
 
 def find_unused_features(ensemble: EnsembleConfig, release: str) -> dict[Feature | None, str]:
     """Return the features that a configuration rules out, each with the reason."""
     settings, unused = ensemble.settings, dict[Feature | None, str]()
-    if "dataDir" not in settings:  # a dynamic file, or part of a zoo.cfg
+    # Without dataDir, this is a dynamic file or part of a zoo.cfg. A malformed key may still enable a feature.
+    if "dataDir" not in settings or not all(key.isascii() and key == key.strip() for key in settings):
         return unused
-    if not ensemble.allows_reconfig and (release == FIXED or not is_in_ranges(release, ALWAYS_RECONFIGURES)):
+    if not ensemble.allows_reconfig and not _is_among(release, ALWAYS_RECONFIGURES):
         unused[Feature.RECONFIG] = "reconfigEnabled is off"
         if not ensemble.observers:  # a reconfig could add one
             unused[Feature.OBSERVERS] = unused[Feature.OBSERVER_MASTERS] = "there is no observer"
     if "observerMasterPort" not in settings:
         unused.setdefault(Feature.OBSERVER_MASTERS, "observerMasterPort is not set")
-    if settings.get("admin.enableServer") == "false":
-        unused[Feature.ADMIN_SERVER] = "admin.enableServer is false"
+    for key in ("admin.restore.enabled", "admin.enableServer"):
+        if settings.get(key) == "false":
+            unused[Feature.RESTORE] = f"{key} is false"
     return unused

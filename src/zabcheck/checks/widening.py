@@ -8,7 +8,6 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import ViolationContext
@@ -19,7 +18,8 @@ from zabcheck.checker.exploration.early_stop import build_unstarted_result
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.watchdog import enforce_limits, run_within_limits
 from zabcheck.checker.result import PropertyResult, append_remarks
-from zabcheck.checker.run import _add_query_details
+from zabcheck.checker.run import add_query_details
+from zabcheck.checks.ensemble_query import build_ensemble_query
 from zabcheck.checks.root_cause import add_root_causes
 from zabcheck.checks.widened_schedules import SCHEDULES, choose_quorums
 from zabcheck.formats.config.zoo_cfg import read_ensemble
@@ -35,12 +35,13 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, Trace
     from zabcheck.checks.widened_schedules import Quorums, Run
+    from zabcheck.formats.config.ensemble import EnsembleConfig
 
 _MAXIMUM = {option.name: option.metadata.get("maximum", 0) for option in fields(Scope)}
 
 
 def replay_known_bugs(
-    release: str, quorum: str, options: Options | None = None
+    release: str, quorum: str, options: Options | None = None, ensemble: EnsembleConfig | None = None
 ) -> Iterator[tuple[str, Query, CheckResult]]:
     """Yield the name, query and result of each bug of ``release`` that is shown on the ensemble of the file ``quorum``.
 
@@ -48,9 +49,9 @@ def replay_known_bugs(
     takes several more replays. A bug that is not yielded may still apply.
 
     Of ``options``, only the limits are used. They apply to each bug, or to all within the caller's `enforce_limits`.
-    Reaching one ends the iteration.
+    Reaching one ends the iteration. ``ensemble`` avoids reading the file again, which a pipe does not allow.
     """
-    ensemble, limits = read_ensemble(Path(quorum)), (options or Options()).limits
+    ensemble, limits = ensemble or read_ensemble(Path(quorum)), (options or Options()).limits
     if len(ensemble.voters) > _MAXIMUM["servers"] or len(ensemble.observers) > _MAXIMUM["observers"]:
         return
     if (quorums := choose_quorums(ensemble.quorums)) is None:
@@ -63,7 +64,9 @@ def replay_known_bugs(
         bounds = schedule.bounds(quorums, RELEASE_SWITCHES[name])
         scope = {"release": release, "quorum": quorum, "discovery": "coarse", **bounds}
         with enforce_limits(limits):
-            query = prepare_query(model, scope, Options((schedule.violates,), limits=limits))
+            query = build_ensemble_query(
+                model, scope, Options((schedule.violates,), limits=limits), (), ensemble
+            )
             result = run_within_limits(
                 partial(_replay, bug, query, quorums, get_evaluator), lambda stop: stop
             )
@@ -108,7 +111,7 @@ def _replay(
         counterexample=trace,
         known_bugs=causes,
     )
-    return _add_query_details(query, append_remarks(result, *causes), ())
+    return add_query_details(query, append_remarks(result, *causes), ())
 
 
 def _build_trace(evaluator: Evaluator, run: Run, guarantee: str) -> Trace:

@@ -87,28 +87,28 @@ def run_releases(arguments: Sequence[str]) -> int:
         return [report.describe_bug(bug, name) for bug in list_known_bugs(name)]
 
     if args.release is None:
-        records = [*releases.values()]
+        records, upgrades = [*releases.values()], {name: compare_with_newest(name) for name in releases}
         writer.write_and_show(
             records,
             lambda console: report.print_release_table(
-                console, records, {n: describe_bugs(n) for n in releases}
+                console, records, {n: describe_bugs(n) for n in releases}, upgrades
             ),
             names=list_names(records),
         )
         return ExitStatus.HOLDS
     name, remark = resolve_release(args.release)
-    bugs = describe_bugs(name)
+    bugs, upgrade = describe_bugs(name), compare_with_newest(name)
     selected = releases[name] | {
         "known_bugs": [bug for bug in bugs if not bug["not_modeled"]],
         "all_bugs": bugs,
-        "upgrade": report.serialize_upgrade(compare_with_newest(name)),
+        "upgrade": report.serialize_upgrade(upgrade),
         "remarks": [remark] if remark else [],
     }
     if remark and args.quiet:
         print_stderr(f"zabcheck: warning: {remark}")
     writer.write_and_show(
         [selected],
-        lambda console: report.print_release(console, selected),
+        lambda console: report.print_release(console, selected, upgrade=upgrade),
         names=(report.summarize_release(selected),),
     )
     return ExitStatus.HOLDS

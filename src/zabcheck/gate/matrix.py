@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.suggestions import format_suggestion
+from zabcheck.checks.suite import make_model_error
 from zabcheck.cli.checking import check, simulate
 from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
@@ -284,7 +285,10 @@ def _parse_command(table: GateTable, command: tuple[str, ...], expected: Expecta
             if table.command == "simulate":
                 return simulate.parse_query(arguments)[0]
             if "model" not in table.values:
-                return parse_suite(check.build_parser(), arguments)[0]
+                parsed, queries = parse_suite(check.build_parser(), arguments)
+                if not queries:  # the list of a release's bugs never passes
+                    raise make_model_error("--quorum")
+                return parsed
             model, parsed = check.build_parser().parse_and_load_model(arguments)
             build_query(model, parsed)
             return parsed

@@ -1,7 +1,10 @@
 """``zabcheck check --release R --quorum FILE``, and results for a release that is newer than the catalog."""
 
 import json
+import os
 import re
+import time
+from itertools import islice
 
 import pytest
 
@@ -59,6 +62,7 @@ def test_five_voters_get_a_counterexample_and_the_worst_bug_first(zabcheck, writ
             {"ZOOKEEPER-5088"},
         ),
         ("3.9.5", STATIC + "admin.enableServer=false\n" + VOTERS, {"restore-undone"}, set()),
+        ("3.9.5", STATIC + "admin.restore.enabled=false\n" + VOTERS, {"restore-undone"}, set()),
         ("3.9.5", STATIC + "admin.enableServer=FALSE\n" + VOTERS, set(), {"restore-undone"}),
         ("3.5.2", STATIC + VOTERS, set(), {"reconfig-forgotten", "ZOOKEEPER-2959"}),
         ("3.5.3", STATIC + VOTERS, {"reconfig-forgotten", "ZOOKEEPER-2959"}, {"ZOOKEEPER-3829"}),
@@ -89,7 +93,76 @@ def test_without_a_counterexample_the_result_is_inconclusive(zabcheck, write_con
     document = json.loads(outcome.out)
     assert (outcome.status, document["verdict"], document["counterexample"]) == (3, "incomplete", None)
     assert "replayed" not in {bug["status"] for bug in document["all_bugs"]}
-    assert "forceSync=no, which can break CommittedSurvives" in outcome.err
+    assert "remove forceSync from conf/zoo.cfg" in outcome.err
+
+
+def test_an_ensemble_that_is_too_large_for_the_model_gets_the_list(write_config):
+    servers = "".join(f"server.{sid}=zk{sid}.example:2888:3888\n" for sid in range(1, 12))
+    result = api.check(scope={"release": "3.9.5", "quorum": write_config(STATIC + servers)})
+    assert (result.verdict, result.exposures[0].bug.name) == ("incomplete", "replay-unlinks-znode")
+
+
+@pytest.mark.parametrize("count", [0, 1])
+def test_a_limit_that_ends_the_replays_is_reported(write_config, monkeypatch, count):
+    scope = {"release": "3.9.5", "quorum": write_config(STATIC + VOTERS)}
+    replays = list(islice(release_check.replay_known_bugs(*scope.values()), count))
+
+    def replay_until_stopped(*_):
+        yield from replays
+        time.sleep(0.1)
+
+    monkeypatch.setattr(release_check, "replay_known_bugs", replay_until_stopped)
+    result = api.check(scope=scope, options=Options(limits=api.Limits(seconds=0.05)))
+    assert "time limit" in (result.warnings[-1] if count else result.reason)
+
+
+def test_the_headline_names_the_guarantee_that_the_counterexample_violates(zabcheck, write_config):
+    file = write_config(STATIC + VOTERS + "group.1=1:2:3\nweight.1=2\nweight.2=1\nweight.3=1\n")
+    outcome = zabcheck("check", "--release", "3.9.5", "--quorum", file, "--quiet")
+    assert outcome.out.startswith("violated: ZooKeeper 3.9.5 with 3 voters can keep or deliver a proposal")
+
+
+@pytest.mark.parametrize(
+    ("release", "start", "warning"),
+    [
+        ("3.8", "", "3.8 is treated as 3.8.7"),
+        ("3.9.5", "\ufeffreconfigEnabled=true\n", "byte order mark"),
+        ("3.9.5", "reconfigEnabled\\ =true\nforceSync=no\n", "remove forceSync"),
+    ],
+)
+@pytest.mark.usefixtures("without_replays")
+def test_a_doubtful_input_gets_a_warning_and_hides_no_bug(write_config, release, start, warning):
+    result = api.check(scope={"release": release, "quorum": write_config(start + STATIC + VOTERS)})
+    assert any(warning in text for text in result.warnings)
+    assert not (start and any(each.exclusion for each in result.exposures))
+
+
+def test_nothing_is_replayed_if_the_release_has_other_quorums_than_those_read(write_config):
+    file = write_config(STATIC + VOTERS + "oraclePath=/oracle\ngroup.1=1:2:3\nweight.1=5\n")
+    assert api.check(scope={"release": "3.6.4", "quorum": file}).verdict == "incomplete"
+
+
+@pytest.mark.slow
+def test_the_file_can_be_a_pipe(zabcheck):
+    source, sink = os.pipe()
+    with os.fdopen(sink, "w") as stream:
+        stream.write(STATIC + VOTERS)
+    with os.fdopen(source):
+        assert zabcheck("check", "--release", "3.9.5", "--quorum", f"/dev/fd/{source}").status == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("servers", [VOTERS, VOTERS.partition("server.3")[0]])
+@pytest.mark.parametrize("option", ["--junit", "--markdown", "--html"])
+def test_every_report_names_the_worst_bug(zabcheck, write_config, tmp_path, option, servers):
+    zabcheck("check", "--release", "3.9.5", "--quorum", write_config(STATIC + servers), option, "report")
+    assert "replay-unlinks-znode" in (tmp_path / "report").read_text()
+
+
+def test_a_gate_refuses_a_check_that_never_passes(zabcheck, write_config, golden_error):
+    write_config(STATIC + VOTERS)
+    gate = write_config('[[check]]\nrelease = "3.9.5"\nquorum = "zoo.cfg"\nexpect = "holds"\n', "gate.toml")
+    golden_error(zabcheck("gate", gate))
 
 
 @pytest.mark.usefixtures("without_replays")

@@ -58,7 +58,8 @@ Without a model, run the standard suite, which checks both guarantees of Zab in
 several scopes, and along random walks with random options. Its only bound is --release (default: fixed).
 
 `zabcheck check --release R --quorum zoo.cfg` lists the known bugs that can lose or
-corrupt data in that ensemble, and what to do about each. It never passes.
+corrupt data in that ensemble, and what to do about each. It replays known
+counterexamples instead of searching, and never passes.
 
 `zabcheck check restart --from RECORDING` checks every order in which stopped
 servers can start, from their real data directories, and plans their recovery."""

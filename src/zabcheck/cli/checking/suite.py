@@ -31,9 +31,9 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
     """Return the parsed arguments and the suite's queries, of which there are none with ``--quorum``."""
     # With the options of `failover`, a bound is rejected as needing a model, and not as unknown.
     args = parser.parse_for_model(failover.model, arguments)
-    if args.charts:
-        raise make_model_error("--charts")
     args.model, scope = SUITE_NAME, get_scope_overrides(args)
+    if args.charts:
+        raise make_model_error("--charts", *["the list of a release's bugs"] * ("quorum" in scope))
     return args, [] if "quorum" in scope else prepare_suite(
         scope, parse_search_options(vars(args)), args.variant
     )

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from zabcheck.model.quorums import QuorumVerifier
 
 MEMBERSHIP_PREFIXES = ("server.", "group", "weight")
+BOM = "\xef\xbb\xbf"  # UTF-8's, as Java reads it
+BOM_WARNING = "ZooKeeper ignores the first line, because the file starts with a byte order mark"
 
 
 def read_ensemble(path: Path) -> EnsembleConfig:
@@ -70,6 +72,11 @@ def parse_ensemble(path: Path, static: dict[str, JavaProperty]) -> EnsembleConfi
         quorums=quorums,
         version=version,
         warnings=(
+            *(
+                BOM_WARNING
+                for key in static
+                if key.startswith(BOM) and not key.startswith(f"{BOM}#") and key != BOM
+            ),
             *_list_size_warnings(len(voters), standalone=standalone),
             *_list_multi_address_warnings(servers),
             *warnings,
