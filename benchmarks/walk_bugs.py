@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import time
 from collections import Counter
-from itertools import accumulate, takewhile
 from typing import TYPE_CHECKING
 
 from _walks import prepare_walks
@@ -41,9 +40,11 @@ def attribute(failure: ScopedWalk) -> str:
         return walker.replay(walk.root, steps, searches=True).violated != ""
 
     def iterate_states(_scope: Scope) -> Iterator[object]:
-        root, path = failure.walker.get_path(walk)
-        states = accumulate(path, problem.evaluator.take_step, initial=root)
-        return map(problem.evaluator.load_proxy, takewhile(bool, states))
+        state, path = failure.walker.get_path(walk)
+        yield problem.evaluator.load_proxy(state)
+        for step in path:
+            state = problem.evaluator.take_step(state, step) or state
+            yield problem.evaluator.load_proxy(state)
 
     violated = ViolationContext(walk.violated, reproduces_in, iterate_states=iterate_states)
     return " with ".join(bug.name for bug in attribute_violation(problem.scope, violated)) or UNEXPLAINED

@@ -162,12 +162,19 @@ def find_causes(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
 
 def _select_necessary(bugs: list[Bug], scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:
     """Return those of ``bugs`` whose fix makes a counterexample impossible. Bisection saves most of the replays."""
-    remedies = ((name, getattr(RELEASE_SWITCHES[FIXED], name)) for bug in bugs for name in bug.switches)
-    if not bugs or violated.reproduces_in(replace(scope, changed=(*scope.changed, *remedies))):
+    if not bugs or violated.reproduces_in(fix_bugs(scope, bugs)):
         return []
     if not (half := len(bugs) // 2):
         return bugs
     return [bug for part in (bugs[:half], bugs[half:]) for bug in _select_necessary(part, scope, violated)]
+
+
+def fix_bugs(scope: Scope, bugs: Iterable[Bug]) -> Scope:
+    """Return ``scope`` without ``bugs``. ZOOKEEPER-1465 needs a reloaded database, but its fix keeps the reload."""
+    names = (name for bug in bugs for name in bug.switches if name != "retains_database")
+    return replace(
+        scope, changed=(*scope.changed, *((name, getattr(RELEASE_SWITCHES[FIXED], name)) for name in names))
+    )
 
 
 def _list_suspects(scope: Scope, violated: ViolationContext[Any]) -> list[Bug]:

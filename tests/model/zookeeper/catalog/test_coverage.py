@@ -13,7 +13,6 @@ from zabcheck.model.zookeeper import Scope, bug_attribution, model
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, Harm, find_bug
 from zabcheck.model.zookeeper.catalog.defects import CRASH
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
-from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 SERVING = Scope(start="serving", storage="fine", discovery="coarse", crashes=0)
 UNEQUAL = replace(SERVING, start="divergent", history=2, transactions=0)
@@ -50,9 +49,7 @@ def list_catalog_errors(scope, guarantee):
             return [f"{guarantee}: {named[0].name} needs only {faults} faults\n{story}"]
     if result.distinct_states > MAX_CHEAP_STATES:
         return []
-    remedies = {name: getattr(RELEASE_SWITCHES[FIXED], name) for bug in named for name in bug.switches}
-    remedies.pop("retains_database", None)  # ZOOKEEPER-1465 needs this switch, but its fix did not change it
-    return list_catalog_errors(replace(scope, changed=(*scope.changed, *remedies.items())), guarantee)
+    return list_catalog_errors(bug_attribution.fix_bugs(scope, named), guarantee)
 
 
 @pytest.mark.slow
