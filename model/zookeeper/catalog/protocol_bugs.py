@@ -5,6 +5,11 @@ from __future__ import annotations
 from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, DISK_ERROR, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, LogThread, Sync, VoteOrder
 
+RESYNC = (
+    "if it occurs, pause writes and stop that server. Once the others have a leader, move its version-2 directories "
+    "aside and start it"
+)
+
 PROTOCOL_BUGS = (
     Bug(
         name="ZOOKEEPER-1419",
@@ -330,10 +335,11 @@ PROTOCOL_BUGS = (
         harm=Harm.SERVER_FAILS,
         faults=(CRASH, CRASH),
         precondition="a server that is elected twice and fails each time",
+        action="if one server keeps refusing the leader's epoch, restart the leader",
         trigger="A server is elected twice, and each time fails or is cut off just after it chooses its epoch. The "
         "others establish a lower epoch, and the server cannot join them until the next election.",
         sign='One server logs "Leaders epoch, … is less than accepted epoch" many times per second while a leader is '
-        "serving. Restarting the leader clears the problem.",
+        "serving.",
         sentence="A leader keeps its epoch although a learner reports a later accepted epoch in FOLLOWERINFO. The "
         "learner refuses the leader, finds it again in the next election, and never receives a committed write.",
         switches={"resigns_for_later_epoch": False},
@@ -392,6 +398,7 @@ PROTOCOL_BUGS = (
         harm=Harm.SERVERS_DIVERGE,
         faults=(DISK_ERROR,),
         precondition="a later restart",
+        action=RESYNC,
         trigger="A disk write fails once. After a later restart, the server lacks writes.",
         sign='"Severe unrecoverable error" from a SyncThread.',
         sentence="A server fails to log a transaction that it has already applied, and rejoins as if the "
@@ -421,6 +428,7 @@ PROTOCOL_BUGS = (
         harm=Harm.SERVER_FAILS,
         faults=(CRASH,),
         precondition="a server that joins a new epoch",
+        action=RESYNC,
         trigger="A server crashes while it joins a new epoch, and cannot restart.",
         sign='"The current epoch … is older than the last zxid".',
         sentence="A server that crashed between writing the synchronized transactions and writing currentEpoch "
@@ -515,6 +523,7 @@ PROTOCOL_BUGS = (
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(CRASH,),
         precondition="a write that only a re-elected leader has",
+        action=RESYNC,
         trigger="A leader crashes with a write that no other server has, is briefly re-elected, and rejoins after "
         "the others have discarded the write.",
         sign='"Digests are not matching" (3.6 and later). Only this server returns the write.',
@@ -533,6 +542,7 @@ PROTOCOL_BUGS = (
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(DISCONNECT,),
         precondition="an uncommitted write during a periodic snapshot",
+        action=RESYNC,
         trigger="A server loses its quorum or its leader while it saves a periodic snapshot. It has logged a write "
         "that the others discard, and rejoins before their next write.",
         sign='"Shutting down" between "Snapshotting" and "Snapshot taken", and later "Truncating log". Only this '
@@ -560,6 +570,7 @@ PROTOCOL_BUGS = (
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(CRASH,),
         precondition="an uncommitted write that is the first after a SNAP",
+        action=RESYNC,
         trigger="Only one server logs the first write of a new ensemble, or the first after a SNAP that it or the next "
         "leader received. It rejoins after the others have discarded that write, and before their next write.",
         sign='"Truncating log" to a zxid that is not in the transaction log. Only this server returns the write.',
@@ -586,6 +597,7 @@ PROTOCOL_BUGS = (
         harm=Harm.WRITE_LOST,
         faults=(CRASH, CRASH),
         precondition="a server that is elected directly after a SNAP",
+        action="if a server was killed while it saved a snapshot, keep it stopped until the others have a leader",
         trigger="A server that was synchronized by SNAP is elected before the next write, and is killed while it saves "
         "a snapshot. It restarts without the writes that only its snapshot had, and can win the next election.",
         sign='"Invalid snapshot" at startup, after "Snapshotting" without "Snapshot taken". '
@@ -636,7 +648,6 @@ PROTOCOL_BUGS = (
         precondition="a leader that once received a SNAP, and a lagging follower",
         trigger="A leader that once received a snapshot synchronizes other servers from its transaction log, which "
         "has a gap.",
-        sign="None known. Setting -Dzookeeper.snapshotSizeFactor=-1 avoids the bug.",
         sentence="A leader that was once synchronized by SNAP sends its transaction log as if the log had no gap.",
         switches={"sends_whole_log": False},
         needs={"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse", "discovery": "coarse"},

@@ -5,6 +5,7 @@ from __future__ import annotations
 from zabcheck.model.zookeeper.catalog.defects import CRASH, ONE_RECONFIG, Bug, Feature, Harm
 
 ONE_PROMOTION = ONE_RECONFIG | {"change": "role", "observers": 1, "start": "serving", "epochs": 3}
+START_VOTERS = "start the stopped voters. Do not restart a running server, which risks two leaders"
 
 RECONFIG_BUGS = (
     Bug(
@@ -99,9 +100,10 @@ RECONFIG_BUGS = (
         faults=(CRASH,),
         precondition="a write during a reconfig",
         feature=Feature.RECONFIG,
+        action="if writes hang after a reconfig has committed, restart the leader, once",
         trigger="A client writes during a reconfig, and the old voters lose their quorum before acknowledging that "
         "write. The leader keeps leading but commits nothing more.",
-        sign="Writes time out although there is a leader. Restarting the leader ends the stall.",
+        sign="Writes time out although there is a leader.",
         sentence="A proposal queued behind a reconfig still needs a quorum of the old configuration after the "
         "reconfig is committed.",
         switches={"drops_old_quorum": False},
@@ -119,7 +121,7 @@ RECONFIG_BUGS = (
         precondition="a reconfig that only the leader has",
         feature=Feature.RECONFIG,
         trigger="A leader fails with a reconfig that no other server received, and then cannot rejoin the ensemble.",
-        sign="One server stays LOOKING while a leader is serving. Restarting that server twice clears the problem.",
+        sign="One server stays LOOKING while a leader is serving.",
         sentence="To join a leader, a server also requires a quorum of its last seen configuration, which may be "
         "impossible without its own vote.",
         switches={"joins_by_committed": False},
@@ -155,10 +157,11 @@ RECONFIG_BUGS = (
         faults=(CRASH,),
         precondition="a reconfig that adds a server",
         feature=Feature.RECONFIG,
+        action=START_VOTERS,
         trigger="Voters restart while a reconfig adds a server, and need its vote. The joiner is then in a later "
         "election round, which they never reach.",
         sign='"Ignoring notification for non-cluster member sid -9223372036854775808" repeats, and the joiner\'s '
-        "votes have a higher round than the voters'. Starting a stopped voter ends the stall.",
+        "votes have a higher round than the voters'.",
         sentence="A joiner votes for no server. The voters drop that vote together with its round, and the joiner "
         "ignores their votes from an earlier round.",
         switches={"takes_joiners_round": False},
@@ -175,10 +178,10 @@ RECONFIG_BUGS = (
         faults=(CRASH,),
         precondition="a reconfig that promotes an observer",
         feature=Feature.RECONFIG,
+        action="start the stopped voter. If writes still hang, restart the leader, once",
         trigger="An observer is promoted, and a follower that the new quorum needs fails before it acknowledges the "
         "change. The leader keeps leading but commits nothing more.",
-        sign="Writes time out although there is a leader, and zoo.cfg.dynamic.next remains. Starting the follower ends "
-        "the stall.",
+        sign="Writes time out although there is a leader, and zoo.cfg.dynamic.next remains.",
         sentence="The leader counts the observer toward the quorum of the pending configuration, but sends it no "
         "proposal to acknowledge.",
         switches={"pings_followers_only": False},
@@ -213,11 +216,12 @@ RECONFIG_BUGS = (
         faults=(CRASH,),
         precondition="a reconfig that adds a server",
         feature=Feature.RECONFIG,
+        action=START_VOTERS,
         trigger="The leader fails while a reconfig adds a server, whose epoch or log is ahead of every running "
         "voter's. No leader is elected, although a quorum of each configuration is running.",
-        sign="The joiner's votes have a higher n.peerEpoch than the voters', or an equal one and a higher n.zxid. "
-        "Starting the old leader ends the stall, unless it lacks the joiner's writes and needs its vote. Restarting a "
-        "voter risks two leaders. No remedy is known, so `fixed` has this bug too.",
+        sign="The joiner's votes have a higher n.peerEpoch than the voters', or an equal one and a higher n.zxid. The "
+        "stall outlasts the old leader's start if that server lacks the joiner's writes and needs its vote. No "
+        "remedy is known, so `fixed` has this bug too.",
         sentence="A joiner cannot lead, and votes for no server with an older history, but a voter that has seen the "
         "reconfig needs its vote.",
         switches={"exempts_joiner_ahead": False},

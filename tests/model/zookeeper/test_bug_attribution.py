@@ -29,6 +29,7 @@ def search(name, variant=(), **bounds):
     [
         *((release, TIMEOUT, "P1s", "unapplied-diff") for release in ("3.8.4", "3.8.6", "3.8.7", "3.9.2")),
         ("3.8.4", LAGGING, "P1s", "ZOOKEEPER-4643"),
+        ("3.8.4", LAGGING | {"storage": "coarse"}, "P2", "ZOOKEEPER-4646"),
         ("3.6.2", TIMEOUT, "P1s", "ZOOKEEPER-4643"),
         ("3.6.2", {}, "P2", "log-after-fast-forward"),
         ("3.8.4", FAILED_WRITE, "P2", "ZOOKEEPER-4712"),
