@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.arguments import CommandParser, add_option
-from zabcheck.cli.exit_status import ExitStatus, print_stderr
+from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.listings import list_names
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
 
@@ -104,11 +104,9 @@ def run_releases(arguments: Sequence[str]) -> int:
         "upgrade": report.serialize_upgrade(upgrade),
         "remarks": [remark] if remark else [],
     }
-    if remark and args.quiet:
-        print_stderr(f"zabcheck: warning: {remark}")
     writer.write_and_show(
         [selected],
         lambda console: report.print_release(console, selected, upgrade=upgrade),
-        names=(report.summarize_release(selected),),
+        names=(f"{report.summarize_release(selected)} {remark}".rstrip(),),
     )
     return ExitStatus.HOLDS
