@@ -216,7 +216,7 @@ def generate_variants() -> Iterator[str]:
     yield "## Switches"
     yield (
         "`--variant SWITCH=VALUE` overrides one behavior of the release in `zookeeper`. A yes/no switch accepts only "
-        "the value that release `fixed` does not have."
+        "the value that release `fixed` does not have. Statements about releases cover those in the catalog."
     )
     yield format_table(("Switch", "Values", "Behavior"), _list_switches())
 

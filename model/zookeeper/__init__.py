@@ -5,7 +5,7 @@ transitions decide which handler may run; the reference server and the trace val
 Docstrings cite the corresponding Java methods.
 
 A *switch* is a flag for one behavior that differs between releases or that a bug changes. A *mutant* is a defect
-that no release has. *Fine* and *coarse* select whether an activity takes several steps or one atomic step.
+that no cataloged release has. *Fine* and *coarse* select whether an activity takes several steps or one atomic step.
 A server's *tree* is the sequence of transactions applied to its in-memory data tree.
 
 ===============================  ==========================================================

@@ -170,7 +170,7 @@ def print_release(
     del added
     bugs = release.get("all_bugs") or [*release["known_bugs"], *unmodeled]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
-    advice = [_describe_upgrade(upgrade)] if bugs else []
+    advice = [_describe_upgrade(upgrade)] if bugs and (upgrade or not release["upgrade_to"]) else []
     print_fields(console, (*label_warnings(release.get("remarks", ())), *advice), LABEL_WIDTH)
     _print_advice(console, bugs)
     print_fields(console, (CATALOG_NOTE,), LABEL_WIDTH)

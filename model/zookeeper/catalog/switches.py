@@ -79,7 +79,7 @@ class CommitOrder(Enum):
 
 @dataclass(frozen=True)
 class Switches:
-    """A complete set of protocol behavior flags. The defaults are the latest release with all known bugs fixed.
+    """A complete set of protocol behavior flags. The defaults are those of the release ``fixed``.
 
     The comment above each field is its description in docs/reference/variants.md.
     """

@@ -78,7 +78,7 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
 NO_SUCH_RELEASE = Remark(
     RemarkKind.WARNING,
-    f"no release has all these fixes; {NUMBERED_RELEASES[-1]} can lose a committed write. "
+    f"no release has all these fixes as of {NUMBERED_RELEASES[-1]}, which can lose a committed write. "
     "`zabcheck demo trunc-of-committed` shows the bug",
 )
 WALKTHROUGH = Suggestion("Learn", "zabcheck demo leader-dies-after-c2")
