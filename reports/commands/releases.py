@@ -257,9 +257,8 @@ def print_release_table(
     rows: dict[tuple[str, str], list[tuple[str | int, ...]]] = {}
     for name in (release["name"] for release in releases):
         upgrade = (upgrades or {}).get(name)
-        fixes, adds = (
-            [bug.name for bug in each if bug.harms_data] for each in (upgrade or (name, [], []))[1:3]
-        )
+        changes = (upgrade.fixes, upgrade.adds) if upgrade else ([], [])
+        fixes, adds = ([bug.name for bug in each if bug.harms_data] for each in changes)
         counts = len(bugs[name]), _count_data_bugs(bugs[name]), len(fixes), len(adds)
         rows.setdefault((name.rpartition(".")[0] or name, "".join(adds[:1])), []).append((name, *counts))
     for (_, worst), group in rows.items():

@@ -30,7 +30,7 @@ __all__ = [
 
 
 class Exposure(NamedTuple):
-    """What is known about one bug in one ensemble."""
+    """The status of one bug in one ensemble."""
 
     bug: Bug
     is_replayed: bool

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.formatting import join_with_and
+from zabcheck.model.formatting import format_count, join_with_and
 from zabcheck.model.zookeeper.catalog.versions import (
     MASTER,
     NEWEST_RELEASE,
@@ -125,10 +125,7 @@ class Bug(Defect):
     @property
     def requirements(self) -> str:
         """The faults and the precondition, such as ``2 crashes; a lagging follower``."""
-        counts = [
-            f"{count} {fault}{'' if count == 1 else 'es' if fault.endswith(('s', 'sh')) else 's'}"
-            for fault, count in Counter(self.faults).items()
-        ]
+        counts = [format_count(count, fault) for fault, count in Counter(self.faults).items()]
         return f"{join_with_and(counts) or 'no fault'}; {self.precondition}"
 
     @property

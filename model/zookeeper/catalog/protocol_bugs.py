@@ -5,6 +5,15 @@ from __future__ import annotations
 from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, DISK_ERROR, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, LogThread, Sync, VoteOrder
 
+UNEQUAL_LOGS_AND_TIMEOUT = {
+    "start": "divergent",
+    "history": 2,
+    "transactions": 0,
+    "crashes": 0,
+    "timeouts": 1,
+    "grain": "coarse",
+    "discovery": "coarse",
+}
 RESYNC = (
     "if it occurs, pause writes and stop that server. Once the others have a leader, move its version-2 directories "
     "aside and start it"
@@ -248,15 +257,7 @@ PROTOCOL_BUGS = (
         sentence="A follower logs a DIFF and writes currentEpoch, but applies the DIFF only on UPTODATE. If it leaves "
         "earlier, it votes with the new epoch and its old data tree.",
         switches={"newleader": NEWLEADER_STEPS["zookeeper-4785"]},
-        needs={
-            "start": "divergent",
-            "history": 2,
-            "transactions": 0,
-            "crashes": 0,
-            "timeouts": 1,
-            "grain": "coarse",
-            "discovery": "coarse",
-        },
+        needs=UNEQUAL_LOGS_AND_TIMEOUT,
         caught_by=("P1s", "LeaderLogCompleteness"),
         source="Learner.syncWithLeader, ZooKeeperServer.shutdown",
         reproduced_on=("3.8.0", "3.8.6", "3.8.7", "3.9.2"),
@@ -504,16 +505,7 @@ PROTOCOL_BUGS = (
         sentence="A leader whose reloaded committedLog is empty sends SNAP to every learner, so a learner that is "
         "ahead keeps a discarded proposal in its log. The issue reports only the cost of these snapshots.",
         switches={"empty_diff_always": False, "retains_database": False},
-        needs={
-            "storage": "fine",
-            "start": "divergent",
-            "history": 2,
-            "transactions": 0,
-            "crashes": 0,
-            "timeouts": 1,
-            "grain": "coarse",
-            "discovery": "coarse",
-        },
+        needs={"storage": "fine", **UNEQUAL_LOGS_AND_TIMEOUT},
         caught_by=("P2",),
     ),
     Bug(

@@ -36,8 +36,8 @@ def match_release(version: str) -> tuple[str, str | Remark]:
     """Map a version string to a name in `RELEASE_NAMES`; also return a note on the substitution, or ``""``.
 
     Vendor builds and release candidates (``3.8.4-cdh7``, ``v3.9.5-rc1``) map to their base release. An unknown
-    patch maps to the last cataloged one of its line, and a later 3.x line to ``master``. For
-    those, the note is a warning.
+    patch maps to the last cataloged one of its line, and a later 3.x line to ``master``. If the version is newer
+    than the catalog, the note is a warning.
 
     Raises:
         UsageError: the string is not a version, or its release line is not covered.
@@ -57,7 +57,7 @@ def match_release(version: str) -> tuple[str, str | Remark]:
     else:
         raise UsageError(
             f"unknown release '{version}'",
-            hint=f"use a version from {NUMBERED_RELEASES[0]} to {NUMBERED_RELEASES[-1]}, '{MASTER}', "
+            hint=f"use a version from {NUMBERED_RELEASES[0]} to {NEWEST_RELEASE}, '{MASTER}', "
             f"or '{FIXED}' for the model with all known bugs fixed",
         )
     if is_later:

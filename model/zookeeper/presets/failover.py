@@ -10,7 +10,7 @@ from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bug_attribution import qualify_pass
-from zabcheck.model.zookeeper.catalog.versions import FIXED, NUMBERED_RELEASES
+from zabcheck.model.zookeeper.catalog.versions import FIXED, NEWEST_RELEASE
 from zabcheck.model.zookeeper.presets.builder import make_preset
 from zabcheck.model.zookeeper.properties.reachability import LEADER_CHANGE_BOUNDS, NEEDS_ALL_PHASES
 from zabcheck.model.zookeeper.scope import Scope
@@ -78,7 +78,7 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
 NO_SUCH_RELEASE = Remark(
     RemarkKind.WARNING,
-    f"no release has all these fixes as of {NUMBERED_RELEASES[-1]}, which can lose a committed write. "
+    f"no release has all these fixes as of {NEWEST_RELEASE}, which can lose a committed write. "
     "`zabcheck demo trunc-of-committed` shows the bug",
 )
 WALKTHROUGH = Suggestion("Learn", "zabcheck demo leader-dies-after-c2")
@@ -108,7 +108,7 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
     """Yield the remarks on a pass, including that ``fixed`` is not a real release."""
     yield from qualify_pass(scope, selected)
     if scope.release == FIXED:
-        command = f"zabcheck check failover --release {NUMBERED_RELEASES[-1]} {LOST_WRITE_OPTIONS}"
+        command = f"zabcheck check failover --release {NEWEST_RELEASE} {LOST_WRITE_OPTIONS}"
         yield from (NO_SUCH_RELEASE, Remark(RemarkKind.DETAIL, f"`{command}` finds the lost write"))
         yield WALKTHROUGH
 

@@ -14,7 +14,7 @@ from zabcheck.checker.exploration.early_stop import build_empty_result
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.exploration.watchdog import enforce_limits, poll_deadline, run_within_limits
 from zabcheck.checker.result import append_remarks
-from zabcheck.checks.suite import list_model_flags, make_model_error
+from zabcheck.checks.suite import RELEASE_CHECK, list_model_flags, make_model_error
 from zabcheck.checks.widening import replay_known_bugs
 from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.model.formatting import format_count
@@ -22,7 +22,7 @@ from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.defects import Feature
 from zabcheck.model.zookeeper.catalog.releases import compare_with_newest, list_known_bugs
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_settings
-from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import is_in_ranges
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def check_release(
     """Return the result, and the query in which its trace replays. Nothing is searched, so it is never a pass."""
     bounds = (name for name in scope if name not in ("release", "quorum"))
     if flags := [*list_model_flags(bounds, options), *["--variant"] * bool(variant)]:
-        raise make_model_error(flags[0], "the list of a release's bugs")
+        raise make_model_error(flags[0], RELEASE_CHECK)
     if not (scope.get("release") and scope["quorum"]):
         raise UsageError(
             "without a model, --quorum needs a file and --release",
@@ -63,7 +63,7 @@ def check_release(
 
     def replay() -> StopReason:
         # An older release ignores oraclePath, so its quorums may differ from those that were read.
-        if not (ensemble.has_oracle and _is_among(release, LACKS_ORACLE)):
+        if not (ensemble.has_oracle and is_in_ranges(release, LACKS_ORACLE)):
             for name, its_query, its_result in replay_known_bugs(scope["release"], file, options, ensemble):
                 replayed[name] = its_result, its_query
         poll_deadline()  # a limit also ends the replays
@@ -99,10 +99,6 @@ def check_release(
     return ReleaseCheck(**vars(result), release=release, exposures=exposures, upgrade=upgrade), query
 
 
-def _is_among(release: str, ranges: str) -> bool:
-    return release != FIXED and is_in_ranges(release, ranges)
-
-
 def _describe_size(ensemble: EnsembleConfig) -> str:
     observers = f" and {format_count(len(ensemble.observers), 'observer')}" * bool(ensemble.observers)
     dynamic_file = "".join(f" (in {name})" for name in ensemble.files[1:])
@@ -122,7 +118,7 @@ def find_unused_features(ensemble: EnsembleConfig, release: str) -> dict[Feature
     # Without dataDir, this is a dynamic file or part of a zoo.cfg. A malformed key may still enable a feature.
     if "dataDir" not in settings or not all(key.isascii() and key == key.strip() for key in settings):
         return unused
-    if not ensemble.allows_reconfig and not _is_among(release, ALWAYS_RECONFIGURES):
+    if not ensemble.allows_reconfig and not is_in_ranges(release, ALWAYS_RECONFIGURES):
         unused[Feature.RECONFIG] = "reconfigEnabled is off"
         if not ensemble.observers:  # a reconfig could add one
             unused[Feature.OBSERVERS] = unused[Feature.OBSERVER_MASTERS] = "there is no observer"

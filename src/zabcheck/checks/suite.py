@@ -41,11 +41,13 @@ _SINGLE_SEARCH_OPTIONS = {
         for name in ("witness", "all_violations", "symmetry", "compose", "checkpoint", "resume")
     },
 }
+# The two checks without a model, as errors name them.
+SUITE_CHECK, RELEASE_CHECK = "the standard suite", "the list of a release's bugs"
 # The remarks of the walks that a pass of the suite repeats.
 _WALK_CAVEATS = RemarkKind.NOT_COVERED, RemarkKind.UNDECIDED
 
 
-def make_model_error(flag: str, check: str = "the standard suite") -> UsageError:
+def make_model_error(flag: str, check: str = SUITE_CHECK) -> UsageError:
     """Return the error for an option that a check without a model does not accept."""
     return UsageError(
         f"{flag} does not apply to {check}",

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.api import run_and_explain
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME
-from zabcheck.checks.suite import list_arguments, make_model_error, prepare_suite
+from zabcheck.checks.suite import RELEASE_CHECK, SUITE_CHECK, list_arguments, make_model_error, prepare_suite
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.cli.arguments import get_scope_overrides
 from zabcheck.cli.checking.search_runner import show_progress
@@ -33,10 +33,10 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
     args = parser.parse_for_model(failover.model, arguments)
     args.model, scope = SUITE_NAME, get_scope_overrides(args)
     if args.charts:
-        raise make_model_error("--charts", *["the list of a release's bugs"] * ("quorum" in scope))
-    return args, [] if "quorum" in scope else prepare_suite(
-        scope, parse_search_options(vars(args)), args.variant
-    )
+        raise make_model_error("--charts", RELEASE_CHECK if "quorum" in scope else SUITE_CHECK)
+    if "quorum" in scope:
+        return args, []
+    return args, prepare_suite(scope, parse_search_options(vars(args)), args.variant)
 
 
 def replay_release(args: argparse.Namespace) -> tuple[CheckResult, Query]:

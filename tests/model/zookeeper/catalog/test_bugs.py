@@ -11,8 +11,10 @@ import pytest
 import zabcheck
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper import model
-from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED, Bug
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED, Bug, find_bug
 from zabcheck.model.zookeeper.catalog.defects import Feature
+from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES, is_in_ranges
+from zabcheck.traces.disks.record_types import RELEASES_BY_TYPE
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -62,6 +64,13 @@ def test_a_modeled_bug_needs_a_feature_only_if_its_bounds_do() -> None:
         reconfigures = bug.needs.get("reconfigurations") and bug.needs.get("change_by") != "restart"
         assert (bug.feature is Feature.RECONFIG) == bool(reconfigures), bug.name
         assert bug.feature is not Feature.OBSERVERS or bug.needs["observers"]
+
+
+def test_the_loader_and_the_catalog_agree_on_the_releases_that_tear_a_multi() -> None:
+    applies, tears = RELEASES_BY_TYPE["create2"][1], find_bug("torn-multi").affects
+    assert [
+        name for name in NUMBERED_RELEASES if is_in_ranges(name, applies) == is_in_ranges(name, tears)
+    ] == []
 
 
 def test_each_harm_has_its_own_label() -> None:
