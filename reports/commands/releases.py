@@ -38,6 +38,10 @@ CATALOG_NOTE = Field(
     "Note",
     f"* is not modeled. The catalog ends at {NEWEST_RELEASE}, and has selected consensus bugs, not every ZooKeeper bug",
 )
+FIXED_NOTE = (
+    "'fixed' is not a ZooKeeper release, but the model with every known remedy. It still has reconfig-joiner-ahead, "
+    "and does not address the bugs that are not modeled."
+)
 # Fields and commands share one column.
 LABEL_WIDTH = len("Reproduce")
 # The other bugs are only named, so that `zabcheck bugs` fits one screen.
@@ -184,7 +188,7 @@ def summarize_release(release: JsonObject) -> str:
     """Return a sentence that counts a release's known bugs."""
     name, bugs = release["name"], release.get("all_bugs", release["known_bugs"])
     if not bugs:
-        return f"'{name}' is not a ZooKeeper release. It is the model with every known remedy."
+        return FIXED_NOTE
     count = format_count(len(bugs), "known bug")
     return f"ZooKeeper {name} has {count}, of which {_count_data_bugs(bugs)} can {DATA_HARM_PHRASE}."
 
@@ -255,7 +259,7 @@ def print_release_table(
     heading = layout.format("Release", "Bugs", "Data bugs", "Fixes", "Adds", "Worst added bug")
     print_wrapped(console, Text(heading, style="dim"), indent=0)
     rows: dict[tuple[str, str], list[tuple[str | int, ...]]] = {}
-    for name in (release["name"] for release in releases):
+    for name in (release["name"] for release in releases if release["name"] != "fixed"):
         upgrade = (upgrades or {}).get(name)
         changes = (upgrade.fixes, upgrade.adds) if upgrade else ([], [])
         fixes, adds = ([bug.name for bug in each if bug.harms_data] for each in changes)
@@ -268,7 +272,7 @@ def print_release_table(
         print_wrapped(console, Text(layout.format(*cells, worst)), indent=0)
     note = (
         "Counts cover selected consensus bugs, not every ZooKeeper bug. "
-        f"Data bugs can {DATA_HARM_PHRASE}. 'fixed' exists only in the model."
+        f"Data bugs can {DATA_HARM_PHRASE}. {FIXED_NOTE}"
     )
     print_fields(console, (Field("Upgrade", UPGRADE_STEPS), Field("Note", note)), len("Details"))
     print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))

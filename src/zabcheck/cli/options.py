@@ -183,7 +183,10 @@ def prepare_redaction(args: argparse.Namespace) -> Redactor | None:
 
 def add_release_options(parser: CommandParser, bug_help_prefix: str = "") -> None:
     """Add ``--release`` and ``--bug``, which select the behaviour of the reference server."""
-    help_text = "emulate this ZooKeeper release, including its known bugs (default: fixed, which has none)"
+    help_text = (
+        "emulate this ZooKeeper release, including its modeled bugs (default: fixed, which has a remedy for each "
+        "modeled bug except reconfig-joiner-ahead)"
+    )
     add_option(parser, "--release NAME", help_text, default="fixed")
     add_option(
         parser,
