@@ -12,6 +12,8 @@ import pytest
 from zabcheck.checker import Claim, native_available
 from zabcheck.cli.demo import FEATURED, RECORDING_DEMOS, list_bug_demos
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
+from zabcheck.model.zookeeper.presets.failover import NO_SUCH_RELEASE
 from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
@@ -82,6 +84,16 @@ def test_bug_demo_finds_its_violation(zabcheck: Callable[..., Any], name: str) -
     assert outcome.out.startswith(BUG_DEMOS[name].sentence[:50])
     if not name.startswith("lock-"):
         assert find_bug(name).affected in " ".join(zabcheck(*outcome.out.split()[-2:]).out.split())
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not native_available(), reason="takes long without the core")
+def test_demo_that_the_warning_names_loses_a_write(zabcheck: Callable[..., Any]) -> None:
+    (command,) = re.findall(r"`zabcheck (.*?)`", NO_SUCH_RELEASE.text)
+    text = " ".join(zabcheck(*command.split()).out.split())
+    assert re.search(rf"violated: ZooKeeper {NEWEST_RELEASE} .*? can lose a committed transaction", text)
+    assert "Known bug: trunc-of-committed" in text
+    assert "The write is lost although the crashed leader's disk still has it." in text
 
 
 def test_fails_on_unexpected_verdict(

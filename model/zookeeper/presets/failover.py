@@ -76,6 +76,7 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
 }
 # The options with which the bug trunc-of-committed loses a write.
 LOST_WRITE_OPTIONS = "--property CommittedSurvives --crashes 2 --grain fine --election coarse"
+LOST_WRITE_COMMAND = f"check failover --release {NEWEST_RELEASE} {LOST_WRITE_OPTIONS}"
 NO_SUCH_RELEASE = Remark(
     RemarkKind.WARNING,
     f"no release has all these fixes as of {NEWEST_RELEASE}, which can lose a committed write. "
@@ -108,8 +109,10 @@ def explain_release(scope: FailoverScope, selected: tuple[str, ...]) -> Iterator
     """Yield the remarks on a pass, including that ``fixed`` is not a real release."""
     yield from qualify_pass(scope, selected)
     if scope.release == FIXED:
-        command = f"zabcheck check failover --release {NEWEST_RELEASE} {LOST_WRITE_OPTIONS}"
-        yield from (NO_SUCH_RELEASE, Remark(RemarkKind.DETAIL, f"`{command}` finds the lost write"))
+        yield from (
+            NO_SUCH_RELEASE,
+            Remark(RemarkKind.DETAIL, f"`zabcheck {LOST_WRITE_COMMAND}` finds the lost write"),
+        )
         yield WALKTHROUGH
 
 

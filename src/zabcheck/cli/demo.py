@@ -46,6 +46,8 @@ class CommandDemo:
     # (label, command) suggested afterwards, for applying the same feature to the user's own system.
     next_step: tuple[str, str]
     expected_status: ExitStatus = ExitStatus.VIOLATED
+    # Printed after the command's output.
+    conclusion: str = ""
 
 
 def _make_bug_demo(name: str, sentence: str) -> CommandDemo:
@@ -110,8 +112,6 @@ INCIDENT_DEMOS = {
 }
 RECORDING_DEMOS = REAL_RECORDING_DEMOS | INCIDENT_DEMOS
 _SENTENCE_BY_BUG = {
-    "trunc-of-committed": "The bug behind lost-write: a leader truncates a committed transaction from a follower's "
-    "log. Not reported upstream.",
     "ZOOKEEPER-1549": "The open bug behind returned-write: TRUNC removes a transaction from the log but not from a "
     "snapshot.",
     "ZOOKEEPER-4643": "A server crashes after writing its epoch but before its history, then leads without a "
@@ -135,13 +135,24 @@ BUG_DEMOS = {
 
 
 def list_bug_demos() -> dict[str, CommandDemo]:
-    """Return `BUG_DEMOS`, and a demo for each other bug that zabcheck found."""
+    """Return `BUG_DEMOS`, and a demo for each bug that zabcheck found."""
     from zabcheck.model.zookeeper.catalog.bugs import BUGS
+    from zabcheck.model.zookeeper.presets.failover import LOST_WRITE_COMMAND
 
-    return BUG_DEMOS | {
+    # The bug's own bounds allow one crash, which only leaves the write on one disk. Losing it takes a second.
+    lost_write = CommandDemo(
+        "The bug behind lost-write: a leader truncates a committed transaction from a follower's log, and then "
+        "crashes. Not reported upstream.",
+        LOST_WRITE_COMMAND,
+        ("Releases", "zabcheck bugs trunc-of-committed"),
+        conclusion="The write is lost although the crashed leader's disk still has it. The new leader lacks it, so "
+        "TRUNC or SNAP discards it when the old leader rejoins. `zabcheck demo lost-write` shows that on real servers.",
+    )
+    demos = {"trunc-of-committed": lost_write} | BUG_DEMOS
+    return demos | {
         bug.name: _make_bug_demo(bug.name, f"{bug.title[0].upper()}{bug.title[1:]}.")
         for bug in BUGS
-        if not bug.url and bug.name not in BUG_DEMOS
+        if not bug.url and bug.name not in demos
     }
 
 
@@ -227,6 +238,8 @@ def _run_command_demo(demo: CommandDemo, args: argparse.Namespace) -> int:
     if prints_text:
         with open_stdout() as stream:
             stream.write("\n")
+            if demo.conclusion:
+                print_wrapped(create_console(stream), Text(demo.conclusion), indent=0)
             print_next_commands(create_console(stream), (demo.next_step,))
     return ExitStatus.HOLDS if status == demo.expected_status else status or ExitStatus.VIOLATED
 
