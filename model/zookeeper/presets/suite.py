@@ -197,7 +197,7 @@ SCOPES = (
 )
 # The random walks of the suite and of `zabcheck simulate`. They draw every option except the release.
 WALKS = SuiteScope("random walks", {}, (*_LAG, EVENTUAL_GUARANTEE), base=zookeeper.model)
-# The count keeps the walks below half of the CPU time of the scopes.
+# The count trades the chance of finding a fault against the suite's CPU time.
 WALK_SEED, WALK_COUNT = 0, 600
 # The first walks run after the early scopes, because they find more faults per second than the other scopes do.
 EARLY_SCOPE_COUNT, EARLY_WALK_COUNT = len(_EARLY_SCOPES), 100
