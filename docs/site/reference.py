@@ -151,15 +151,16 @@ def _format_values(option: Record) -> str:
 def generate_properties() -> Iterator[str]:
     yield "# Properties"
     yield (
-        "`zabcheck properties MODEL` lists a model's properties, and the variants that each one catches. "
-        "[Modeling](modeling.md#properties) defines the kinds, and "
-        "[the `zookeeper` model](../models/zookeeper.md#sources) explains the sources."
+        "`zabcheck properties MODEL` lists a model's properties, and the injected bugs that each one catches. "
+        "[Modeling](modeling.md#properties) defines the kinds of property, and "
+        "[the `zookeeper` model](../models/zookeeper.md#sources) lists the papers and specifications that they cite."
     )
     yield "## The two guarantees"
     yield (
-        "`CommittedSurvives` is called `P1s` in JSON, and `UncommittedDiscarded` is called `P2`. `--property` accepts "
-        "both forms. P1 and P2 number the guarantees, not proposals. The s marks the safety part of the first; its "
-        "liveness part is `CommittedEventually`."
+        "Zab's two guarantees have short names, which JSON results use and `--property` accepts. `P1s` is "
+        "`CommittedSurvives`: committed proposals survive a change of leader. `P2` is `UncommittedDiscarded`: "
+        "proposals that a new epoch omits are discarded. The s in `P1s` stands for safety; the liveness part of that "
+        "guarantee is `CommittedEventually`."
     )
     columns = ("Property", "Kind", "Statement and source")
     groups: dict[tuple[str, ...], list[tuple[str, ...]]] = {}
@@ -193,10 +194,10 @@ def _merge_properties(models: Iterable[str]) -> Iterator[tuple[tuple[str, ...], 
 def generate_variants() -> Iterator[str]:
     yield "# Variants"
     yield (
-        "A variant is a known bug, a deliberate defect (mutant), another reading of a specification, or a "
-        "[switch](#switches). `zabcheck check MODEL --variant NAME` enables one and sets the bounds that it needs. "
-        "The [known bugs of ZooKeeper](bugs.md) are variants of `zookeeper` too, and `failover` and `fle` accept all "
-        "of its variants."
+        "A variant is a named change to a model: a known bug, a deliberate defect (mutant), another reading of a "
+        "specification, or a single [setting](#switches). `zabcheck check MODEL --variant NAME` enables one and sets "
+        "the bounds that it needs. The [known bugs of ZooKeeper](bugs.md) are variants of the model `zookeeper` too. "
+        "The models `failover` and `fle` accept all variants of `zookeeper`."
     )
     listed_elsewhere = {bug.name for bug in BUGS} | SWITCH_SETTINGS.keys()
     for model in ("zab", "zookeeper", *RECIPES):
@@ -215,8 +216,10 @@ def generate_variants() -> Iterator[str]:
         )
     yield "## Switches"
     yield (
-        "`--variant SWITCH=VALUE` overrides one behavior of the release in `zookeeper`. A yes/no switch accepts only "
-        "the value that release `fixed` does not have. Statements about releases cover those in the catalog."
+        "A switch is a setting of the model `zookeeper` that selects one behavior, usually one that differs between "
+        "ZooKeeper releases. `--variant SWITCH=VALUE` overrides the value that the release has. A yes/no switch can be "
+        "set only to the opposite of its value in `--release fixed`. Where the table mentions releases, it means those "
+        "in zabcheck's catalog."
     )
     yield format_table(("Switch", "Values", "Behavior"), _list_switches())
 
@@ -286,10 +289,11 @@ def generate_events() -> Iterator[str]:
     )
     yield "## Evidence"
     yield (
-        "A property that appears in several rows is checked from each kind of evidence. `property_details` in the "
-        "[JSON report](json.md#validate) defines each under the name shown here. `P1s` and `P2` are "
-        "[the two guarantees](properties.md#the-two-guarantees), which need "
-        "[more evidence to hold](recordings.md#the-two-guarantees) than to be checked."
+        "Each row names a kind of evidence, and the properties that `zabcheck validate` checks if a recording has it. "
+        "The [JSON report](json.md#validate) defines each property in `property_details`. `P1s` and `P2` are "
+        "[Zab's two guarantees](properties.md#the-two-guarantees). The evidence listed here can show that they are "
+        "violated, but showing that they hold takes [more](recordings.md#the-two-guarantees), such as a change "
+        "of leader."
     )
     # Even an outcome without events has a result for the properties of every rule.
     declared = [result.property for result in build_unfinished_outcome("").properties]
@@ -306,9 +310,10 @@ def generate_events() -> Iterator[str]:
 def generate_limits() -> Iterator[str]:
     yield "# Input limits"
     yield (
-        "These limits are fixed, unlike those on [time and memory](results.md#time-and-memory). An error names the "
-        "limit, and the exit code is 2. If other files of a recording can be read, a refused archive or configuration "
-        "file makes the result inconclusive instead."
+        "zabcheck refuses input that exceeds one of these limits, with an error that names the limit and exit code 2. "
+        "If the refused input is an archive or a configuration file in a recording whose other files can be read, the "
+        "result is inconclusive instead. Unlike the limits on [time and memory](results.md#time-and-memory), these "
+        "cannot be changed."
     )
     subjects = dict(LIMIT_DOCSTRING.findall(inspect.getsource(input_limits)))
     yield format_table(
@@ -333,8 +338,8 @@ def generate_examples() -> Iterator[str]:
         map(_describe_example, EXAMPLES),
     )
     yield (
-        "Tests compare each state count with an independent one, whose source the file names. Most are the counts of "
-        "the corresponding specifications in the TLA+ examples."
+        "Tests compare each example's number of states with a count from an independent source, which the example's "
+        "file names. For most, that source is the corresponding specification in the TLA+ examples."
     )
     yield "## Run them"
     yield "`zabcheck check NAME` checks an example. Each variant adds a defect, and gives a counterexample."
