@@ -23,11 +23,14 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: check gate test test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: verify check gate test test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/tests  ## the standard suite; with SCOPE, the model zab with those options
 	@.venv/bin/zabcheck check $(if $(SCOPE),zab $(SCOPE))
+
+verify: .venv/tests  ## a minute of searches, a replay and a validation, on one screen
+	@$(DEV) scripts/verify.py
 
 gate: .venv/tests  ## this repository's own gate, zabcheck.toml
 	$(DEV) -m zabcheck gate --no-cache
@@ -142,7 +145,7 @@ bench: .venv/tools
 	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done
 
 clean:
-	rm -rf .venv .venv-docs .venv-newest .sanitize .simulation .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
+	rm -rf .venv .venv-docs .venv-newest .sanitize .simulation .verify .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	rm -rf src/*.egg-info $(EXTENSIONS)
 	find . -name __pycache__ -prune -exec rm -rf {} +
 

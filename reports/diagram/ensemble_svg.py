@@ -48,7 +48,12 @@ MAX_COMMITTED = 12
 LEGEND = (
     "✓ committed   ·   underlined: visible to clients   ·   below each server: the messages in flight to it"
 )
-_VERDICT_SIGNS = {"holds": "✓", "violated": "✗", "not checked": "?"}
+# The sign and the words of a guarantee's value. One state cannot show that it holds, since a later one may violate it.
+_VERDICTS = {
+    "holds": ("○", "not violated in this state"),
+    "violated": ("✗", "violated"),
+    "not checked": ("?", "not checked"),
+}
 
 
 class EnsemblePicture:
@@ -122,11 +127,9 @@ class EnsemblePicture:
         lines = []
         for guarantee in view.guarantees:
             reason = f": {sanitize_line(guarantee.reason)}" if guarantee.reason else ""
-            verdict = "is " * (guarantee.verdict != "holds") + guarantee.verdict
-            text = (
-                f"{_VERDICT_SIGNS[guarantee.verdict]} {guarantee.claim} ({guarantee.name} {verdict}{reason})"
-            )
-            css_class = f"guarantee {guarantee.verdict.replace(' ', '-')}"
+            sign, verdict = _VERDICTS[guarantee.verdict]
+            text = f"{sign} {guarantee.claim} ({guarantee.name} is {verdict}{reason})"
+            css_class = f"guarantee {'violated' if guarantee.verdict == 'violated' else 'soft'}"
             lines += [(line, css_class) for line in textwrap.wrap(text, int(self.width / TEXT_CHAR_WIDTH))]
         zxids = ("…",) * (len(view.committed) > MAX_COMMITTED) + view.committed[-MAX_COMMITTED:]
         return [*lines, (f"Committed so far: {', '.join(zxids) or 'nothing'}", "history soft")]

@@ -12,6 +12,8 @@ import pytest
 
 from zabcheck.checker import native_available
 from zabcheck.cli.main import main
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
 from zabcheck.model.zookeeper.presets import suite
 
 ROOT = Path(__file__).parents[2]
@@ -35,6 +37,14 @@ def test_the_figures_are_those_of_the_benchmark_and_the_suite() -> None:
     ratios = sorted(map(float, re.findall(r" s \| [\d.]+ s \| ([\d.]+)", section)))
     assert f"{ratios[0]:g} to {ratios[-1]:g} times as fast" in README
     assert f"{len(suite.SCOPES)} small configurations" in README
+
+
+def test_each_finding_names_the_releases_of_the_catalog() -> None:
+    bugs = ("replay-unlinks-znode", "overwritten-snapshot", "reconfig-forgotten", "trunc-of-committed")
+    releases: set[str] = set()
+    for name, cell in zip(bugs, re.findall(r"^\| \[.* \| (.*) \|$", README, re.MULTILINE), strict=True):
+        releases = {*re.findall(r"\d\.\d\.\d+", cell), *(releases if "The same" in cell else ())}
+        assert releases == set(find_bug(name).reproduced_on)
 
 
 def test_every_dependency_has_its_reason() -> None:
@@ -63,7 +73,9 @@ def test_relative_links_resolve() -> None:
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 def test_the_picture_matches_the_export(tmp_path: Path, generated) -> None:
     exported = tmp_path / "lost-write.svg"
-    assert main(["check", "zookeeper", "--export", str(exported), "--no-cache"]) == 1
+    search = runpy.run_path(str(ROOT / "scripts/verify.py"))["LOST_WRITE"].split()
+    options = ["--release", NEWEST_RELEASE, "--property", "CommittedSurvives", "--workers", "1"]
+    assert main([*search, *options, "--export", str(exported), "--no-cache"]) == 1
     generated("docs/lost-write.svg", exported.read_text(encoding="utf-8"))
 
 

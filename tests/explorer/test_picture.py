@@ -67,10 +67,12 @@ def test_clicks_on_the_picture_get_a_proposal_of_a_crashed_leader_truncated(page
         shown = click_and_wait(tab, idle)
         assert shown["removed"]["3"] == {("2.1", "truncated")}
         assert [each["log"] for each in shown["servers"].values()] == [[("1.1", "on disk", True, True)]] * 3
-        assert shown["guarantees"] == {"CommittedSurvives": "holds", "UncommittedDiscarded": "holds"}
+        assert shown["guarantees"] == dict.fromkeys(
+            ("CommittedSurvives", "UncommittedDiscarded"), "not violated"
+        )
         assert page.axe() == []
         tab.evaluate("scrollTo(0, 600)")
-        tab.wait_for_selector("#guarantees:not([hidden]) :text('UncommittedDiscarded holds')")
+        tab.wait_for_selector("#guarantees:not([hidden]) :text('UncommittedDiscarded is not violated')")
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,7 @@ def read_picture(svg):
         "partitions": {pair for pair, link in links.items() if "partitioned" in "".join(link.itertext())},
         "connections": {pair for pair, link in links.items() if find_all(link, "connected")},
         "arrows": sum(len(find_all(link, "head")) for link in links.values()),
-        "guarantees": dict(re.findall(r"\((\w+) (?:is )?(holds|violated|not checked)", lines)),
+        "guarantees": dict(re.findall(r"\((\w+) is (not violated|violated|not checked)", lines)),
         "committed": re.findall(r"\d+\.\d+", get_text(root, "history")),
     }
 

@@ -20,6 +20,7 @@ from zabcheck.model.zookeeper.catalog.versions import (
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+MAX_LISTED_RELEASES = 4  # more would not fit on a line of a result
 JIRA_URL = "https://issues.apache.org/jira/browse/"
 # The base bounds of the defects that need a membership change.
 ONE_RECONFIG = {"reconfigurations": 1, "transactions": 0, "grain": "coarse", "discovery": "coarse"}
@@ -156,7 +157,10 @@ class Bug(Defect):
     @property
     def evidence(self) -> str:
         """The status of a bug that has no JIRA issue, and the releases on which it was reproduced."""
-        return f"reproduced on {join_with_and(self.reproduced_on)}; {self.upstream_status}"
+        releases = sorted(self.reproduced_on, key=version_key)
+        summary = f"{len(releases)} releases from {releases[0]} to {releases[-1]}"
+        listed = summary if len(releases) > MAX_LISTED_RELEASES else join_with_and(releases)
+        return f"reproduced on {listed}; {self.upstream_status}"
 
     @property
     def url(self) -> str:

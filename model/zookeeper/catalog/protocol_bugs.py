@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, DISK_ERROR, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, LogThread, Sync, VoteOrder
+from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES
 
 UNEQUAL_LOGS_AND_TIMEOUT = {
     "start": "divergent",
@@ -260,7 +261,7 @@ PROTOCOL_BUGS = (
         needs=UNEQUAL_LOGS_AND_TIMEOUT,
         caught_by=("P1s", "LeaderLogCompleteness"),
         source="Learner.syncWithLeader, ZooKeeperServer.shutdown",
-        reproduced_on=("3.8.0", "3.8.6", "3.8.7", "3.9.2"),
+        reproduced_on=("3.6.4", "3.7.2", "3.8.0", "3.8.4", "3.8.6", "3.8.7", "3.9.2"),
     ),
     Bug(
         name="log-after-fast-forward",
@@ -327,7 +328,7 @@ PROTOCOL_BUGS = (
         any_switch_injects=True,
         caught_by=("CommittedLogDurability", "P1s"),
         source="LearnerHandler.syncFollower, FinalRequestProcessor",
-        reproduced_on=("3.8.0", "3.9.4", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0", "3.9.4"),
     ),
     Bug(
         name="epoch-strands-server",
@@ -347,7 +348,7 @@ PROTOCOL_BUGS = (
         needs={"crashes": 2, "transactions": 0, "grain": "coarse"},
         caught_by=("CatchUp",),
         source="Leader.getEpochToPropose, Learner.registerWithLeader",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
         upstream_status="may be ZOOKEEPER-4040 and 3481",
     ),
     Bug(
@@ -580,7 +581,7 @@ PROTOCOL_BUGS = (
         },
         caught_by=("P2",),
         source="FileTxnLog.truncate",
-        reproduced_on=("3.8.0", "3.8.7", "3.9.5", "3.9.6"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="overwritten-snapshot",
@@ -607,7 +608,7 @@ PROTOCOL_BUGS = (
         },
         caught_by=("P1s", "CommittedLogDurability"),
         source="ZooKeeperServer.loadData, SnapStream.getOutputStream",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="ZOOKEEPER-2418",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from zabcheck.model.zookeeper.catalog.defects import CRASH, ONE_RECONFIG, Bug, Feature, Harm
+from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES
 
 ONE_PROMOTION = ONE_RECONFIG | {"change": "role", "observers": 1, "start": "serving", "epochs": 3}
 START_VOTERS = "start the stopped voters. Do not restart a running server, which risks two leaders"
@@ -55,7 +56,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "replace", "crashes": 2, "epochs": 3},
         caught_by=("QuorumsIntersect",),
         source="QuorumPeerMain.runFromConfig, QuorumPeer.setQuorumVerifier",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-activated-early",
@@ -73,7 +74,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "crashes": 0},
         caught_by=("ConfigurationCommitted",),
         source="Leader.getQuorumVerifierBytes, Learner.syncWithLeader",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-not-activated",
@@ -90,7 +91,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"transactions": 1, "change": "remove", "crashes": 0},
         caught_by=("ConfigurationCurrent",),
         source="Learner.syncWithLeader",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-stalls-writes",
@@ -110,7 +111,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"transactions": 1, "change": "role", "servers": 2},
         caught_by=("Progress",),
         source="Leader.propose, Leader.tryToCommit",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-strands-server",
@@ -128,7 +129,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "epochs": 5},
         caught_by=("Join",),
         source="FastLeaderElection.getVoteTracker",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-leader-removed",
@@ -147,7 +148,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "remove", "servers": 2},
         caught_by=("ChangeEnds",),
         source="QuorumPeer.start",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(
         name="reconfig-stalls-election",

@@ -17,6 +17,7 @@ from zabcheck.model.zookeeper.catalog.defects import (
     Harm,
     UnmodeledBug,
 )
+from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES
 
 NO_FUZZY_SNAPSHOTS = "the model writes a snapshot in one step"
 NO_LOCKS = "the model has no locks"
@@ -38,7 +39,7 @@ UNLINKS_ZNODE = UnmodeledBug(
     sentence="Replay deletes the parent but keeps the child in the node map, so the repeated create does not add the "
     "child to the new parent.",
     source="DataTree.createNode",
-    reproduced_on=("3.9.5",),
+    reproduced_on=("3.8.6", "3.8.7", "3.9.5", "3.9.6"),
     reason=NO_FUZZY_SNAPSHOTS,
 )
 FAILS_ON_ACL = UnmodeledBug(
@@ -53,7 +54,7 @@ FAILS_ON_ACL = UnmodeledBug(
     sign=f'The server exits at startup with "Failed to fetch acls". {WARNED}',
     sentence="The snapshot has a znode without its ACL, and replay reads that ACL to trigger watches.",
     source="DataTree.createNode, DataTree.deleteNode, DataTree.setData; ZOOKEEPER-4689",
-    reproduced_on=("3.9.5",),
+    reproduced_on=("3.8.4", "3.8.6", "3.8.7", "3.9.2", "3.9.5", "3.9.6"),
     upstream_status="probably ZOOKEEPER-4689",
     reason=NO_FUZZY_SNAPSHOTS,
 )
@@ -68,7 +69,7 @@ BREAKS_ACL = UnmodeledBug(
     sign=f'Reads and writes of a znode fail with MarshallingError, and the log has "ACL not available". {WARNED}',
     sentence="Replay gives an ACL the key that a znode of the snapshot already holds, and then releases that key.",
     source="ReferenceCountedACLCache.addUsage; ZOOKEEPER-4689",
-    reproduced_on=("3.8.0", "3.9.5"),
+    reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     upstream_status="probably ZOOKEEPER-4689",
     reason=NO_FUZZY_SNAPSHOTS,
 )
@@ -119,7 +120,7 @@ UNMODELED = (
         sentence="A newer leader logs a create2 within a multi as such. An older server abandons the multi there, and "
         "logs that only at DEBUG.",
         source="DataTree.processTxn",
-        reproduced_on=("3.8.0", "3.8.1"),
+        reproduced_on=("3.6.4", "3.8.0", "3.8.1"),
         reason="the model has one release, and does not interpret transactions",
     ),
     UnmodeledBug(

@@ -22,6 +22,8 @@ NUMBERED_RELEASES = tuple(
     f"{line}.{patch}" for line, last in LATEST_PATCH.items() for patch in range(last + 1)
 )
 NEWEST_RELEASE = NUMBERED_RELEASES[-1]
+# The builds from Apache on which `bugs --jars` has tested the catalog.
+TESTED_RELEASES = ("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.9.2", "3.9.5", "3.9.6")
 # Every valid value of --release, oldest first.
 RELEASE_NAMES = (*NUMBERED_RELEASES, MASTER, FIXED)
 

@@ -14,10 +14,10 @@ from tests.real.jars import CACHE
 from zabcheck.conformance.builds.fuzzy_snapshots import SNAPSHOT_SCHEDULES
 from zabcheck.conformance.builds.result import Outcome, combine_outcomes
 from zabcheck.conformance.builds.schedule import load_schedules
+from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES as RELEASES
 from zabcheck.model.zookeeper.catalog.versions import version_key
 
 FILE = Path(__file__).with_suffix(".csv")
-RELEASES = ("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.9.2", "3.9.5", "3.9.6")
 SCHEDULES = {(each.bug, each.variant): each for each in (*load_schedules(), *SNAPSHOT_SCHEDULES)}
 
 

@@ -11,6 +11,7 @@ from tests.conformance.builds.outcomes import RELEASES, SCHEDULES, combine_varia
 from tests.real.jars import PINNED, require_build
 from zabcheck.conformance.builds.result import Outcome
 from zabcheck.conformance.builds.runner import run_schedule
+from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs, list_unmodeled_bugs
 
 KEY = ("3.9.6", "ZOOKEEPER-4643", "epoch-before-log")
@@ -31,6 +32,13 @@ def test_bug_is_reproduced_exactly_where_the_catalog_lists_it(release):
     assert {bug: outcome for (each, bug), outcome in measured.items() if each == release} == {
         bug: Outcome.REPRODUCED if bug in cataloged else Outcome.NOT_REPRODUCED for bug, _ in SCHEDULES
     }
+
+
+@pytest.mark.quick
+def test_a_bug_without_an_issue_names_the_releases_on_which_it_was_measured():
+    for (release, name), outcome in combine_variants(load_outcomes()).items():
+        bug = find_bug(name)
+        assert bug.url or (release in bug.reproduced_on) == (outcome is Outcome.REPRODUCED), (release, name)
 
 
 @pytest.mark.slow

@@ -63,7 +63,7 @@ def test_picture_matches_the_state_after_every_step(scope, seed):
         for prop in ("CommittedSurvives", "UncommittedDiscarded"):
             holds = name != "fle" and stepper.get_status(state, prop).holds
             assert shown["guarantees"][prop] == (
-                "not checked" if name == "fle" else "holds" if holds else "violated"
+                "not checked" if name == "fle" else "not violated" if holds else "violated"
             )
         if before:
             assert_removals_are_marked(
@@ -95,8 +95,10 @@ def test_a_guarantee_is_violated_in_the_last_picture_of_its_counterexample_only(
     model = models()["failover"]
     scope = model.scope(election="coarse", discovery="coarse")
     result = check(model, model.varied(scope, (variant,)), Options((guarantee,), liveness=False))
-    verdicts = [read_picture(svg)["guarantees"][guarantee] for svg in render_all(result.counterexample.views)]
-    assert verdicts == ["holds"] * (len(verdicts) - 1) + ["violated"]
+    pictures = render_all(result.counterexample.views)
+    verdicts = [read_picture(svg)["guarantees"][guarantee] for svg in pictures]
+    assert verdicts == ["not violated"] * (len(verdicts) - 1) + ["violated"]
+    assert not any("holds" in svg for svg in pictures)
 
 
 @cache

@@ -13,7 +13,7 @@ from zabcheck.cli.main import main
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, UNMODELED, Bug, find_bug
 from zabcheck.model.zookeeper.catalog.defects import Feature
-from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES, is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES, is_in_ranges, version_key
 from zabcheck.traces.disks.record_types import RELEASES_BY_TYPE
 
 if TYPE_CHECKING:
@@ -84,4 +84,6 @@ def test_a_bug_without_an_issue_states_its_evidence(bug: Bug) -> None:
     for text in (bug.history, model.variants[bug.name].source):
         assert ("ZOOKEEPER-4040 and 3481" in text) == is_attributed
         assert ("not reported upstream" in text) != is_attributed
-        assert all(release in text for release in bug.reproduced_on)
+        releases = sorted(bug.reproduced_on, key=version_key)
+        is_summarized = f"{len(releases)} releases from {releases[0]} to {releases[-1]}" in text
+        assert is_summarized or all(release in text for release in releases)
