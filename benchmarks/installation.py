@@ -1,4 +1,4 @@
-"""Time the installation of `make check`, in alternating runs on fresh clones with empty package caches.
+"""Time the installation of `make check`, on fresh clones with empty package caches.
 
     python benchmarks/installation.py [--baseline COMMIT] [--runs 3]
 
@@ -36,9 +36,14 @@ def measure(commit: str) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--baseline", default="61f551c8", metavar="COMMIT", help="default: release 0.5.0")
+    parser.add_argument(
+        "--baseline", metavar="COMMIT", help="alternate with this commit, and print the ratio"
+    )
     parser.add_argument("--runs", type=int, default=3)
     options = parser.parse_args()
+    if not options.baseline:
+        print(f"median: {median(measure('HEAD') for _ in range(options.runs)):.0f} s")
+        return
     ratios = [measure("HEAD") / measure(options.baseline) for _ in range(options.runs)]
     print(f"HEAD takes {median(ratios):.0%} of the baseline's time ({min(ratios):.0%} to {max(ratios):.0%})")
 

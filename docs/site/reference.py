@@ -217,9 +217,9 @@ def generate_variants() -> Iterator[str]:
     yield "## Switches"
     yield (
         "A switch is a setting of the model `zookeeper` that selects one behavior, usually one that differs between "
-        "ZooKeeper releases. `--variant SWITCH=VALUE` overrides the value that the release has. A yes/no switch can be "
-        "set only to the opposite of its value in `--release fixed`. Where the table mentions releases, it means those "
-        "in zabcheck's catalog."
+        "ZooKeeper releases. `--variant SWITCH=VALUE` overrides the value that the release has. A yes/no switch "
+        "accepts only one value: the opposite of its value in `--release fixed`, the model with all remedies. "
+        "Where the table mentions releases, it means those in zabcheck's catalog."
     )
     yield format_table(("Switch", "Values", "Behavior"), _list_switches())
 
@@ -289,10 +289,10 @@ def generate_events() -> Iterator[str]:
     )
     yield "## Evidence"
     yield (
-        "Each row names a kind of evidence, and the properties that `zabcheck validate` checks if a recording has it. "
+        "Each row names a kind of evidence, and the properties that `zabcheck validate` checks with it. "
         "The [JSON report](json.md#validate) defines each property in `property_details`. `P1s` and `P2` are "
-        "[Zab's two guarantees](properties.md#the-two-guarantees). The evidence listed here can show that they are "
-        "violated, but showing that they hold takes [more](recordings.md#the-two-guarantees), such as a change "
+        "[Zab's two guarantees](properties.md#the-two-guarantees). This evidence can show that a guarantee is "
+        "violated, but showing that it holds takes [more](recordings.md#the-two-guarantees), such as a change "
         "of leader."
     )
     # Even an outcome without events has a result for the properties of every rule.
@@ -310,10 +310,9 @@ def generate_events() -> Iterator[str]:
 def generate_limits() -> Iterator[str]:
     yield "# Input limits"
     yield (
-        "zabcheck refuses input that exceeds one of these limits, with an error that names the limit and exit code 2. "
-        "If the refused input is an archive or a configuration file in a recording whose other files can be read, the "
-        "result is inconclusive instead. Unlike the limits on [time and memory](results.md#time-and-memory), these "
-        "cannot be changed."
+        "If an input exceeds a limit below, zabcheck names the limit and exits with code 2. But if an oversized "
+        "archive or configuration file is part of an otherwise readable recording, the result is inconclusive. "
+        "No option changes these limits, unlike those on [time and memory](results.md#time-and-memory)."
     )
     subjects = dict(LIMIT_DOCSTRING.findall(inspect.getsource(input_limits)))
     yield format_table(
