@@ -11,6 +11,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import redirect_stdout
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 from tests.real.loader.oracle import Load
@@ -23,7 +24,7 @@ from zabcheck.traces.results.status import Status
 
 MAX_BURSTS = 60
 # A server that has failed to start gets the command of a plan; any other gets a sentence.
-MOVE = re.compile(r"\b(?:move|mv) (.*?)(?: out of its version-2| \./data(?!/))")
+MOVE = re.compile(r"\bmove (the faulty files out of version-2: .*?(?= \d+\. )|.*?(?= out of its version-2))")
 SNAPSHOT_NAME = re.compile(r"snapshot\.[0-9a-f]+(?:\.gz|\.snappy)?")
 # The fault that the restarted server's newest snapshot has, and whether the operator applies the remedy first.
 ENDINGS = (
@@ -94,13 +95,13 @@ class Run:
         outcome = validate(recording)
         self.expect("healthy while busy", outcome.status is Status.HEALTHY, outcome.status)
 
+    def has_fault(self, fault, sid):
+        faults = self.servers.load_newest(sid).faults
+        return fault in faults if fault else not faults
+
     def write_until(self, fault):
         """Run bursts until a server's newest snapshot has this fault, or none. Return the server and its tree."""
-
-        def has_fault(sid):
-            faults = self.servers.load_newest(sid).faults
-            return fault in faults if fault else not faults
-
+        has_fault = partial(self.has_fault, fault)
         for _ in range(MAX_BURSTS):
             self.servers.run_burst(self.rng, MIXES[fault])
             for sid in filter(
@@ -193,8 +194,12 @@ def run_seed(folder, jars, release, seed, score, *, setup=None, bursts=8):
     with BusyServers(folder, jars, setup) as servers:
         run = Run(servers, seed, score)
         run.write(bursts)
-        sid, tree = run.write_until(fault)
-        run.compare_snapshots(release)
-        run.expect_healthy("healthy, with the right warnings")
+        while True:
+            sid, tree = run.write_until(fault)
+            run.compare_snapshots(release)
+            run.expect_healthy("healthy, with the right warnings")
+            # A snapshot thread that has started, but has not logged yet, looks idle.
+            if run.has_fault(fault, sid):
+                break
         (run.apply_remedy if has_remedy else run.restart_faulty if fault else run.restart_sound)(sid, tree)
     return f"{setup}, server {sid} restarts with fault {fault}{', after the remedy' * has_remedy}"
