@@ -4,9 +4,11 @@ import fcntl
 import locale
 import math
 import os
+import sys
 import tarfile
 
 import pytest
+from _pytest.pytester import SysModulesSnapshot
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
@@ -86,3 +88,23 @@ def isolated_environment(tmp_path_factory, pytestconfig):
 def cross_checked(monkeypatch):
     """Cross-check the test's models on plain objects, as outside the tests."""
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", has_user_code)
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _keep_modules_after_pytester(tmp_path_factory):
+    """Let pytester unload only the tests' own modules. A reloaded module would have a second copy of each class."""
+    restore, temporary = SysModulesSnapshot.restore, str(tmp_path_factory.getbasetemp())
+
+    def restore_own(snapshot):
+        files = {
+            name: getattr(module, "__dict__", {}).get("__file__") for name, module in sys.modules.items()
+        }
+        kept = {
+            name: sys.modules[name] for name, file in files.items() if not str(file).startswith(temporary)
+        }
+        restore(snapshot)
+        sys.modules.update(kept)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(SysModulesSnapshot, "restore", restore_own)
+        yield
