@@ -33,7 +33,6 @@ NOT_RUN = {  # with the reason
     "make *": "installs packages; .ci/run or the nightly workflow runs it",
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",
-    ". .venv/bin/activate": "a shell builtin",
     "python docs/found/*": "needs real servers; see test_zookeeper_findings.py and tests/real",
     "python -c *KazooClient*": "needs the ensemble of `zabcheck run`; see tests/test_macos.py",
     "zabcheck validate ensemble": "needs the ensemble of `zabcheck run`; see tests/test_macos.py",

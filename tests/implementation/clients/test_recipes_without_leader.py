@@ -172,7 +172,7 @@ def test_a_barrier_holds_until_it_is_removed(failover: Failover) -> None:
     passed: list[bool] = []
 
     def wait(barrier: Any) -> None:
-        while not barrier.wait(0.2):
+        while not barrier.client.retry(barrier.wait, 0.2):  # the kill can interrupt a poll
             pass
         passed.append(True)
 

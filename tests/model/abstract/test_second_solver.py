@@ -18,7 +18,7 @@ RESOURCE_LIMIT = "100000"  # per obligation, in cvc5's machine-independent units
 def solve_with_cvc5(text: str) -> str:
     import cvc5  # noqa: PLC0415 - the quick tests run without cvc5
 
-    solver = cvc5.Solver()
+    solver = cvc5.Solver(cvc5.TermManager())
     solver.setOption("rlimit-per", RESOURCE_LIMIT)
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "obligation")
