@@ -85,5 +85,7 @@ def test_a_bug_without_an_issue_states_its_evidence(bug: Bug) -> None:
         assert ("ZOOKEEPER-4040 and 3481" in text) == is_attributed
         assert ("not reported upstream" in text) != is_attributed
         releases = sorted(bug.reproduced_on, key=version_key)
-        is_summarized = f"{len(releases)} releases from {releases[0]} to {releases[-1]}" in text
-        assert is_summarized or all(release in text for release in releases)
+        if len(releases) > 4:
+            assert f"{len(releases)} releases from {releases[0]} to {releases[-1]}" in text
+        else:
+            assert all(release in text for release in releases)
