@@ -27,15 +27,16 @@ def run_scenario(ensemble: Ensemble) -> Verdict:
     operator = ensemble.connect(3)
     ensemble.kill(1)  # the server to be replaced
 
-    # The stalled leader cannot commit the change until server 2 has acknowledged it and crashed.
+    # The stalled leader cannot commit the change until server 2 has acknowledged it and stopped.
     acks = ensemble.count_acks(3, 2)
     ensemble.stall_log(3)
     request = operator.reconfig_async(ensemble.format_server_line(4), "1", None, -1)
     ensemble.wait_until(lambda: request.ready() or ensemble.count_acks(3, 2) > acks, "the ACK of server 2")
-    ensemble.kill(2)
+    ensemble.pause(2)  # a kill would close its connection, and the leader could step down before it commits
     ensemble.unstall_log(3)
     if isinstance(reply := ensemble.await_reply(request), str):
         raise UndecidedError(f"the reconfig failed with {reply}")
+    ensemble.kill(2)
     print("reconfig succeeded: server 4 replaced server 1", flush=True)
 
     ensemble.pause(3, 4)  # simulates a partition
