@@ -28,8 +28,12 @@ OUTAGES = (
     *("firewall", "no-quorum", "promised-epoch", "unresolved", "lost-volume"),
     *("stalled-election", "sole-voter", "joiner-ahead"),
     *("ensembles-outage-full-disk", "ensembles-outage-one-wiped", "ensembles-torn-two"),
-    "large-close-session",
+    *("large-close-session", "leader-changes-wiped-before"),
 )
+
+
+def has_several_recordings(folder):
+    return len([*folder.glob("*/s1"), *folder.glob("*/zk1")]) > 1
 
 
 @pytest.fixture(scope="module")
@@ -40,10 +44,11 @@ def recordings(tmp_path_factory):
             archive.extractall(root)
         if (root / "recording").exists():  # the folder of `collect`
             (root / "recording").rename(root / path.name.partition(".")[0])
-    for name in ("ensembles", "disks"):  # archives of several recordings
-        for folder in (root / name).iterdir():
-            folder.rename(root / f"{name}-{folder.name}")
-        (root / name).rmdir()
+    while groups := [folder for folder in root.iterdir() if has_several_recordings(folder)]:
+        for group in groups:
+            for folder in group.iterdir():
+                folder.rename(root / f"{group.name}-{folder.name}")
+            group.rmdir()
     for path in ARCHIVES.iterdir():
         if path.name.endswith(".zip"):
             with path.open("rb") as stream, ZipFile(stream) as archive:
