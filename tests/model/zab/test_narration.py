@@ -50,6 +50,7 @@ SCOPES: dict[str, list[Any]] = {
         zookeeper.Scope(reconfigurations=1, change="remove", change_by="restart", grain="coarse"),
         zookeeper.Scope(release="3.8.0", grain="coarse", discovery="coarse", **SERVING),
         zookeeper.Scope(storage="fine", **SERVING),
+        zookeeper.Scope(storage="fine", snapshots=2, grain="coarse", **SERVING),
         # An election without a write since the last one overwrites the leader's snapshot.
         zookeeper.Scope(
             storage="fine", start="serving", history=1, transactions=0, crashes=9, grain="coarse"
