@@ -93,6 +93,8 @@ def test_server_stops_without_acknowledging_when_log_write_fails(
         group.write(leader, 5)
         await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
         victim = next(s for s in group.tasks if s != leader)
+        # A follower can apply a transaction before it has logged it.
+        await group.wait_until(lambda: group.peers[victim].me.disk.zxid == Zxid(1, 5))
         commit = TransactionLog.commit
 
         def failing(log: TransactionLog) -> None:
