@@ -60,9 +60,9 @@ ACLS = (
     (),
 )
 NOW = time.time_ns() // 10**6
-# Matches the wall-clock timestamps, in milliseconds, that occur during this test.
+# Matches the timestamps, in milliseconds, of at least 18 hours, because the test can run long after it is collected.
 TIMES = re.compile(
-    b"|".join(re.escape(jute.encode_long(NOW + later)[:5]) + b"..." for later in (0, 10**6)), re.DOTALL
+    b"|".join(re.escape(jute.encode_long(NOW + (step << 24))[:5]) + b"..." for step in range(5)), re.DOTALL
 )
 EVENT = jute.encode_int(-1)
 # Invalid opcodes, which make the server close the connection.
