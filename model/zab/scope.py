@@ -26,7 +26,7 @@ class Scope:
         "0 disables history variables and the properties that need them, including both guarantees",
         maximum=1,
     )
-    # Revision 2 adds the coverage goals of the invariants on delivery.
+    # Revision 2, released in zabcheck 0.6.0, adds the coverage goals of the invariants on delivery.
     revision: int = option(
         2,
         "revision of the model; checkpoints, results and traces keep the one that wrote them",

@@ -46,7 +46,7 @@ class _OldNameFinder:
 
 sys.meta_path.insert(0, _OldNameFinder())
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 __all__ = [
     "CheckResult",
     "CheckerError",

@@ -25,7 +25,7 @@ from zabcheck.traces import jsonl
 DATA = Path(__file__).parent / "data"
 MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
-RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322", "61f551c8")
+RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322", "61f551c8", "05ed105f")
 
 
 def written_since(first):
@@ -262,7 +262,8 @@ def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, pa
     status, current, stored = validate_archive(path)
     assert json.loads(Path("unpacked/recording/zabcheck-archive.json").read_bytes())["format_version"] == 1
     assert (status, stored["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
-    current["coverage"]["transitions"]["never"].remove("start_slow_snapshot")  # added by 0.6.0
+    if release in ("50ce8322", "61f551c8"):
+        current["coverage"]["transitions"]["never"].remove("start_slow_snapshot")  # added by 0.6.0
     if release == "50ce8322":
         current["coverage"]["transitions"]["never"].remove("crash_in_snapshot")  # added by 0.5.0
         # Since 0.5.0, two disks that agree on the end of epoch 1 are evidence of P2 too.

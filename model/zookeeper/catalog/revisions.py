@@ -76,7 +76,7 @@ REVISIONS = {
             "exempts_joiner_ahead": False,
         },
     ),
-    5: Revision(
+    5: Revision(  # zabcheck 0.6.0
         features=("has_delivery_goals", "observes_discarding"),
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
