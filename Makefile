@@ -8,8 +8,10 @@ DEV := .venv/bin/python
 PIP_INSTALL := --disable-pip-version-check -q install --only-binary z3-solver
 # The lock files are complete. With dependencies, an old pip looks for the newest version of a package with extras.
 LOCKED := --no-deps --require-hashes -r
+# uv does not read the variables that confine pip to a folder of packages.
+UV_SOURCE := $(if $(PIP_NO_INDEX),--no-index $(addprefix --find-links=,$(PIP_FIND_LINKS)))
 # Installs the lock file $< into the environment of $@. uv is several times faster, but ignores the index in pip.conf.
-INSTALL = .venv/bin/uv pip install -q --python $(@D) --only-binary z3-solver $(LOCKED) $< 2>$(@D)/uv.log || \
+INSTALL = .venv/bin/uv pip install -q --python $(@D) $(UV_SOURCE) --only-binary z3-solver $(LOCKED) $< 2>$(@D)/uv.log || \
 	{ echo "note: installing with pip, because uv failed; see $(@D)/uv.log" >&2; \
 	$(DEV) -m pip --python $(@D) $(PIP_INSTALL) --no-compile $(LOCKED) $<; }
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
@@ -23,7 +25,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: verify check gate test test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: verify check gate test test-code test-sweeps test-system test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/tests  ## the standard suite; with SCOPE, the model zab with those options
@@ -37,12 +39,16 @@ gate: .venv/tests  ## this repository's own gate, zabcheck.toml
 
 SERVER_WORKERS ?= 2
 SPREAD := -n auto --dist worksteal --durations 10
-QUICK := $(SPREAD) --tier=quick
+# Each worker collects only its own files; see tests/shards.py. A restarted worker would get other files.
+QUICK := -n auto --dist each --max-worker-restart 0 --no-header --tier=quick
 # Each file stays in one worker, so that its shared servers start once.
 SERVERS := -n $(SERVER_WORKERS) --dist loadfile --durations 10 -m servers
 
 test: .venv/tests  ## the quick tests
 	$(DEV) -m pytest $(QUICK) $(ARGS)
+
+test-code test-sweeps test-system: test-%: .venv/tools  ## the tests of one part of CI, except those with servers
+	$(DEV) -m pytest $(SPREAD) --tier=$* -m "not servers" $(ARGS)
 
 # The server tests often wait, so the others run beside them at a lower priority, and print first.
 # pytest exits with 5 if it selects nothing, which is an error only if both runs do.
@@ -139,7 +145,7 @@ FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 		$(DEV) -m pip $(PIP_INSTALL) --no-build-isolation --no-deps --target $@ .
 
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not slow' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
 
 bench: .venv/tools
 	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done

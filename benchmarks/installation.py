@@ -1,8 +1,9 @@
 """Time the installation of `make check`, on fresh clones with empty package caches.
 
-    python benchmarks/installation.py [--baseline COMMIT] [--runs 3]
+    python benchmarks/installation.py [--baseline COMMIT] [--runs 3] [--tests]
 
-Each run ends with a tiny search, so that bytecode counts wherever it is compiled.
+Each run ends with a tiny search, so that bytecode counts wherever it is compiled. With --tests, the script
+instead times the first `make test` after the installation.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import os
 import subprocess
 import tempfile
 import time
+from functools import partial
 from pathlib import Path
 from statistics import median
 
@@ -19,16 +21,20 @@ ROOT = Path(__file__).parents[1]
 SCOPE = "--servers 2 --timeouts 1 --transactions 1 --epochs 1 --restarts 0 --engine native"
 
 
-def measure(commit: str) -> float:
-    """Return the wall-clock seconds of the first `make check` in a clone."""
+def measure(commit: str, *, tests: bool) -> float:
+    """Return the wall-clock seconds of the first `make check`, or `make test`, in a clone."""
     with tempfile.TemporaryDirectory() as folder:
         clone = Path(folder, "clone")
         subprocess.run(["git", "clone", "-q", "--no-checkout", ROOT, clone], check=True)
         subprocess.run(["git", "checkout", "-q", "--detach", commit], cwd=clone, check=True)
         caches = {name: f"{folder}/{name}" for name in ("XDG_CACHE_HOME", "PIP_CACHE_DIR", "UV_CACHE_DIR")}
+        run = partial(
+            subprocess.run, cwd=clone, env=os.environ | caches, check=True, stdout=subprocess.DEVNULL
+        )
+        if tests:
+            run(["make", ".venv/tests"])
         started = time.monotonic()
-        command = ["make", "check", f"SCOPE={SCOPE}"]
-        subprocess.run(command, cwd=clone, env=os.environ | caches, check=True, stdout=subprocess.DEVNULL)
+        run(["make", "test"] if tests else ["make", "check", f"SCOPE={SCOPE}"])
         seconds = time.monotonic() - started
     print(f"{commit}: {seconds:.1f} s", flush=True)
     return seconds
@@ -40,11 +46,13 @@ def main() -> None:
         "--baseline", metavar="COMMIT", help="alternate with this commit, and print the ratio"
     )
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--tests", action="store_true", help="time `make test` instead")
     options = parser.parse_args()
+    time_commit = partial(measure, tests=options.tests)
     if not options.baseline:
-        print(f"median: {median(measure('HEAD') for _ in range(options.runs)):.0f} s")
+        print(f"median: {median(time_commit('HEAD') for _ in range(options.runs)):.0f} s")
         return
-    ratios = [measure("HEAD") / measure(options.baseline) for _ in range(options.runs)]
+    ratios = [time_commit("HEAD") / time_commit(options.baseline) for _ in range(options.runs)]
     print(f"HEAD takes {median(ratios):.0%} of the baseline's time ({min(ratios):.0%} to {max(ratios):.0%})")
 
 

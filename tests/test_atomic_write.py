@@ -16,6 +16,7 @@ with open_replacement(pathlib.Path(sys.argv[1])):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["run.ckpt", "a+[b] *", "x" * 200])
 def test_removes_a_temporary_file_only_after_its_writer_dies(tmp_path, name):
     target = tmp_path / name

@@ -95,6 +95,8 @@ def normalize(result: CheckResult | dict[str, Any]) -> dict[str, Any]:
     return without_folder
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("zab-holds0", "zab-holds1", "zab-commitld-forgotten", "two_phase_commit.py-hasty")
 @pytest.mark.parametrize(
     "query", QUERIES, ids=lambda query: f"{query.model}-{'-'.join(query.variant) or query.verdict}"
 )
@@ -129,6 +131,7 @@ def test_api_cli_and_fixture_agree_on_check(
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("all")
 @pytest.mark.parametrize("queries", [[QUERIES[0], *QUERIES[-2:]], QUERIES], ids=["one per verdict", "all"])
 def test_gate_agrees_with_api(queries: list[Query]) -> None:
     """The gate agrees with the API on every verdict, and on the violated property."""
@@ -180,6 +183,7 @@ def serialize_outcome(outcome, name: str) -> dict[str, Any]:
     return normalize(json.loads(json.dumps(document)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", RECORDINGS)
 def test_api_cli_fixture_and_explorer_agree_on_validation(case: str) -> None:
     source, options, status = RECORDINGS[case]
@@ -197,6 +201,7 @@ def test_api_cli_fixture_and_explorer_agree_on_validation(case: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("export with a model")
 @pytest.mark.parametrize("case", RECORDINGS)
 def test_gate_agrees_with_api_on_validation(case: str) -> None:
     source, options, _ = RECORDINGS[case]
@@ -222,6 +227,7 @@ def test_entry_points_agree_that_a_step_log_needs_a_model(capsys: pytest.Capture
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_api_and_cli_agree_that_an_itf_trace_cannot_be_redacted(capsys: pytest.CaptureFixture[str]) -> None:
     name, message = write_recording("run.itf.json"), "--redact does not support the ITF trace of a model"
     with pytest.raises(UsageError, match=message):

@@ -83,6 +83,7 @@ def test_zip_members_are_limited_in_total(tmp_path, monkeypatch):
         next(walk_sources(write_archive(tmp_path / "a.zip", dict.fromkeys("ab", bytes(1000)))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["a.zip", "a.tar.gz"])
 def test_work_for_archive_members_is_linear(name, tmp_path, monkeypatch):
     """Work is counted as parsed zip headers and decompressed bytes, because time depends on the machine."""
@@ -172,6 +173,7 @@ GATE_FILES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", GATE_FILES)
 def test_oversize_gate_file_is_refused(name, tmp_path):
     limit, text = GATE_FILES[name]

@@ -19,7 +19,9 @@ from zabcheck.checker import native_available
 from zabcheck.conformance.apache.reaper import REAPER_SCRIPT
 from zabcheck.implementation.local.layout import free_ports
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.system
+
+
 TUTORIAL = "docs/tutorial.md"
 TIMEOUT = 60
 
@@ -69,7 +71,6 @@ def await_roles():
 
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
-@pytest.mark.always
 def test_the_tutorial_checks_replays_and_gates():
     """This checks the correct protocol with two servers, which changes the output but not the status."""
     ran = set()
@@ -137,7 +138,6 @@ except ServerError as error:
 
 
 @pytest.mark.skipif(not shutil.which("ps"), reason="needs ps")
-@pytest.mark.always
 @pytest.mark.parametrize("options", [(), ("-I", "-S")], ids=["macos", "this platform"])
 def test_the_reaper_kills_only_the_jvms_of_its_folder(tmp_path, options):
     folder = tmp_path / "a replay"

@@ -36,6 +36,7 @@ def clone(tmp_path):
     return tmp_path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("uv", "installers"), [(0, ["uv"]), (2, ["uv", "python"]), (None, ["python"])])
 @pytest.mark.parametrize("targets", [("check", "test"), ("test", "check")])
 def test_only_the_first_target_installs_and_pip_replaces_a_failing_uv(clone, targets, uv, installers):
@@ -48,6 +49,7 @@ def test_only_the_first_target_installs_and_pip_replaces_a_failing_uv(clone, tar
     assert (status, len(calls)) == (0, 1)
 
 
+@pytest.mark.slow
 def test_an_ordinary_installation_is_made_editable_again(clone):
     make(clone, "check")
     later = (clone / ".venv/tests").stat().st_mtime + 1
@@ -67,3 +69,16 @@ def test_a_clone_without_links_is_referred_to_pip(clone):
     (clone / "src/zabcheck/checker").write_text("../../checker")
     status, calls, error = make(clone, "check")
     assert (status, calls, "install with pip" in error) == (2, [], True)
+
+
+def test_uv_installs_from_the_folder_to_which_pip_is_confined(clone, monkeypatch):
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", "packages")
+    write_mock(clone, "uv", 0)
+    (call,) = (call for call in make(clone, "test")[1] if call.startswith("uv "))
+    assert " --no-index --find-links=packages " in call
+
+
+def test_verify_runs_the_script_that_the_manual_tests(clone):
+    status, calls, _ = make(clone, "verify")
+    assert (status, calls[-1]) == (0, "python scripts/verify.py")

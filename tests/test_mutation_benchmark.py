@@ -34,16 +34,28 @@ def test_only_scopes_that_execute_the_changed_statement_are_searched(mutation):
     assert ([number for number, _, _ in limits], goals) == ([1], ["Kept"])
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 @pytest.mark.parametrize(
     ("new", "goals", "states", "outcome"),
     [
-        ("me.current_epoch = me.epoch + 0", REQUIRED_GOALS, 10**6, "survived"),
-        ("me.current_epoch = me.epoch + 0", (), 10**6, "guarantee not exercised"),
+        pytest.param(
+            "me.current_epoch = me.epoch + 0", REQUIRED_GOALS, 10**6, "survived", marks=pytest.mark.long
+        ),
+        pytest.param(
+            "me.current_epoch = me.epoch + 0", (), 10**6, "guarantee not exercised", marks=pytest.mark.long
+        ),
         ("me.current_epoch = me.epoch + 0", REQUIRED_GOALS, 1, "cut off"),
-        ("me.current_epoch = me.epoch + 1", REQUIRED_GOALS, 10**6, "violation"),
-        ("me.current_epoch = me.epoch // 0", REQUIRED_GOALS, 10**6, "exception or other error"),
+        pytest.param(
+            "me.current_epoch = me.epoch + 1", REQUIRED_GOALS, 10**6, "violation", marks=pytest.mark.long
+        ),
+        pytest.param(
+            "me.current_epoch = me.epoch // 0",
+            REQUIRED_GOALS,
+            10**6,
+            "exception or other error",
+            marks=pytest.mark.long,
+        ),
     ],
 )
 def test_outcome_of_a_mutant(mutation, monkeypatch, new, goals, states, outcome):

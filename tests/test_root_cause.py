@@ -16,7 +16,9 @@ from zabcheck.model import zookeeper
 @pytest.mark.parametrize(
     ("model", "variant", "step", "role"),
     [
-        ("zookeeper", "ZOOKEEPER-4643", "learner_continue_sync", "leads epoch 4"),
+        pytest.param(
+            "zookeeper", "ZOOKEEPER-4643", "learner_continue_sync", "leads epoch 4", marks=pytest.mark.long
+        ),
         ("zab", "leader-keeps-its-history", "leader_process_ackepoch", "leads epoch 2"),
     ],
 )
@@ -67,6 +69,7 @@ def test_release_check_uses_reason_of_matched_bug(golden) -> None:
     golden(trace.followed.reason)
 
 
+@pytest.mark.slow
 def test_recipe_root_cause_comes_from_baseline(golden: Any) -> None:
     """Without an abstract protocol, the root cause is the first step that the correct recipe does not take."""
     trace = zabcheck.check("lock", variant="finds-without-sync").counterexample

@@ -20,6 +20,7 @@ def test_script_imports_without_running(script, monkeypatch, capsys):
     assert capsys.readouterr() == ("", "")
 
 
+@pytest.mark.slow
 def test_click_benchmark_measures_every_model(monkeypatch, capsys):
     monkeypatch.setattr("sys.argv", ["clicks.py", "--walks", "1", "--steps", "2"])
     runpy.run_path(str(ROOT / "benchmarks/clicks.py"), run_name="__main__")

@@ -65,8 +65,8 @@ def test_missing_example_is_named(script, tmp_path):
         script.prepare_tools(script.CASES["paxos-2"], tmp_path, None, tmp_path)
 
 
-@needs_spin
 @pytest.mark.slow
+@needs_spin
 def test_promela_has_the_published_states_and_checks_the_invariant(script, tmp_path):
     case = script.make_commit_case(3)
     assert script.prepare_tools(case, None, "spin", tmp_path)["SPIN"]().states == TWO_PHASE_COUNTS[3]

@@ -1,147 +1,140 @@
-"""Every CI run has the same cases, with at least one of every test function."""
+"""Markers put each case in one tier, the workers of `make test` divide the files, and costly cases are named."""
 
-import json
 import re
 from pathlib import Path
 
 import pytest
 
-from tests.durations import FILE, read_durations, write_durations
-from tests.tiers import MAX_SMALL_SECONDS, ORACLES, TIERS, Case, Tier, assign_tiers
+from tests.tiers import Tier
 
-pytest_plugins = ["pytester"]
-
+ROOT = Path(__file__).parents[1]
+SHARDED = ("-p", "xdist.plugin", "-n", "2", "--dist", "each", "--max-worker-restart", "0")
 SUITE = """
-import pytest
-
-@pytest.mark.parametrize("cost", ["unrecorded", "cheap", "costly"])
-def test_plain(cost): pass
-
-@pytest.mark.quick
-def test_quick(): pass
+@pytest.mark.parametrize("case", ["a", pytest.param("b", marks=pytest.mark.long)])
+def test_plain(case): pass
 
 @pytest.mark.slow
-@pytest.mark.parametrize("cost", ["unrecorded", "cheap", "a", "b"])
-def test_slow(cost): pass
+@pytest.mark.long_cases("a")
+@pytest.mark.parametrize("case", "abcd")
+def test_slow(case): pass
+
+@pytest.mark.slow
+@pytest.mark.golden
+@pytest.mark.parametrize("case", "abc")
+def test_golden(case): pass
 
 @pytest.mark.slow
 @pytest.mark.servers
-@pytest.mark.parametrize("cost", "abc")
-def test_servers(cost): pass
+@pytest.mark.long_except("b")
+@pytest.mark.parametrize("case", "ab")
+def test_servers(case): pass
+
+@pytest.mark.browser
+def test_page(): pass
+
+@pytest.mark.system
+def test_manual(): pass
 """
-DURATIONS = {
-    "test_suite.py::test_plain": {"cheap": 0.05, "costly": 0.1},
-    "test_suite.py::test_deleted": {"": 5},
-    "test_suite.py::test_quick": {"": 5},
-    "test_suite.py::test_slow": {"cheap": 0.1, "a": 150, "b": 3},
-    "test_suite.py::test_servers": {"a": 20, "b": 10, "c": 10},
+CASES = {
+    "quick": ["plain[a]"],
+    "code": ["golden[a]", "golden[b]", "golden[c]", "slow[b]", "slow[c]"],
+    "sweeps": ["slow[d]"],
+    "system": ["manual", "page", "servers[b]"],
+    "long": ["plain[b]", "servers[a]", "slow[a]"],
 }
 
-
-@pytest.fixture
-def tiers(pytestconfig):
-    if pytestconfig.args_source is not pytest.Config.ArgsSource.TESTPATHS:
-        pytest.skip("only a part of the suite was collected")
-    return pytestconfig.stash[TIERS]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def run_suite(pytester):
-    """Return a function that runs `SUITE` with some options, and returns the cases that passed and the output."""
-    pytester.makeini("[pytest]\nmarkers =\n  quick\n  slow\n  servers\n")
-    pytester.makepyfile(test_suite=SUITE)
-    (pytester.mkdir("tests") / Path(FILE).name).write_text(json.dumps(DURATIONS))
+def run(pytester, pytestconfig, monkeypatch):
+    """Return a function that writes test files, given by keyword, and runs pytest with the plugins."""
+    pytester.makeini("\n  ".join(["[pytest]\nmarkers =", *pytestconfig.getini("markers")]))
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
 
-    def run(*options):
-        plugins = ("-p", "tests.durations", "-p", "tests.tiers", "-p", "xdist.plugin")
-        result = pytester.runpytest_inprocess("--disable-plugin-autoload", *plugins, "-rp", *options)
-        assert result.ret == 0
-        output = result.stdout.str()
-        return sorted(re.findall(r"^PASSED test_suite.py::test_(\S+)", output, re.MULTILINE)), output
+    def run(*options, **files):
+        pytester.makepyfile(**{name: f"import os, time, pytest\n{text}" for name, text in files.items()})
+        plugins = ("-p", "tests.tiers", "-p", "tests.costs", "-p", "tests.shards")
+        return pytester.runpytest_subprocess("--disable-plugin-autoload", *plugins, "-rp", *options)
 
     return run
 
 
-def list_functions_without_ci(tiers):
-    in_ci = {case.function for case, tier in tiers.items() if tier is not Tier.LONG}
-    return sorted({case.function for case in tiers} - in_ci)
+def list_passed(result):
+    assert result.ret == 0
+    return sorted(re.findall(r"^PASSED \S+::test_(\S+)", result.stdout.str(), re.MULTILINE))
 
 
-@pytest.mark.quick
-def test_ci_runs_a_case_of_every_function(tiers):
-    assert list_functions_without_ci(tiers) == [], f"add a case of at most {MAX_SMALL_SECONDS} s to each"
+@pytest.mark.parametrize("tier", [tier.value for tier in Tier])
+def test_markers_decide_the_tier(run, tier):
+    assert list_passed(run(f"--tier={tier}", test_suite=SUITE)) == CASES[tier]
 
 
-def test_a_function_with_only_costly_cases_is_detected():
-    cases = [
-        Case(("tests/a.py::costly", ""), frozenset(), 31),
-        Case(("tests/a.py::small", ""), frozenset(), 30),
-    ]
-    assert list_functions_without_ci(assign_tiers(cases)) == ["a.py::costly"]
+def test_ci_omits_only_the_long_cases(run):
+    in_ci = list_passed(run("--tier=ci", test_suite=SUITE))
+    assert sorted(in_ci + CASES["long"]) == list_passed(run(test_suite=SUITE))
 
 
-@pytest.mark.parametrize("function", ORACLES)
-def test_ci_runs_cases_of_each_oracle(tiers, function):
-    in_ci = [case for case, tier in tiers.items() if case.function == function and tier is not Tier.LONG]
-    assert len(in_ci) >= ORACLES[function]
+def test_a_keyword_does_not_change_the_tier(run):
+    assert list_passed(run("--tier=sweeps", "-k", "slow[d]", test_suite=SUITE)) == ["slow[d]"]
+
+
+def test_one_case_can_be_selected_although_a_marker_names_another(run):
+    assert list_passed(run("test_suite.py::test_servers[a]", test_suite=SUITE)) == ["servers[a]"]
+
+
+@pytest.mark.parametrize(
+    ("marker", "message"),
+    [
+        ("long", "every case of test_slow is long"),
+        ('long_cases("renamed")', "test_slow has no case 'renamed'"),
+        ('long_except("a", "renamed")', "test_slow has no case 'renamed'"),
+    ],
+)
+def test_a_marker_that_could_drop_a_test_from_ci_is_an_error(run, marker, message):
+    result = run(test_suite=SUITE.replace('long_cases("a")', marker))
+    assert result.ret == pytest.ExitCode.INTERRUPTED
+    assert message in result.stdout.str()
 
 
 def test_a_case_that_compares_with_a_committed_file_is_golden(request, golden):
     assert request.node.get_closest_marker("golden")
 
 
+def test_each_file_is_imported_and_run_by_one_worker(run, pytester):
+    record = "open(__name__ + '.' + os.environ['PYTEST_XDIST_WORKER'], 'w').close()\n"
+    result = run(*SHARDED, **{f"test_{name}": f"{record}def test_{name}(): pass" for name in "abcdefgh"})
+    imports = list(pytester.path.glob("*.gw*"))
+    assert list_passed(result) == list("abcdefgh")
+    assert (len(imports), {path.suffix for path in imports}) == (8, {".gw0", ".gw1"})
+    assert "[100%]" in result.stdout.str()
+
+
+def test_a_file_on_the_command_line_runs_once(run):
+    assert list_passed(run(*SHARDED, "test_a.py", test_a="def test_a(): pass")) == ["a"]
+
+
 @pytest.mark.parametrize(
-    ("function", "markers", "durations", "long"),
-    [
-        ("test_a.py::test_a", (), (3, 2, 4), [3, 4]),
-        ("test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
-        ("test_a.py::test_a", (), (0.6, 0.3, 0.5), []),
-        ("test_a.py::test_a", (), (1,) * 9 + (1.01,), [1.01]),
-        ("test_a.py::test_a", ("servers",), (3, 0.5, 1), [3]),
-        ("test_a.py::test_a", ("slow", "always"), (3, 40), []),
-        ("test_a.py::test_a", ("slow", "golden"), (3, 40), []),
-        ("compatibility/test_a.py::test_a", (), (3, 2, 4), []),
-        ("compatibility/test_a.py::test_a", ("slow",), (3, 2, 4), [3, 4]),
-        ("model/zookeeper/test_source_mutants.py::test_the_suite_fails", ("slow",), (3, 2, 4), [4]),
-    ],
+    "text",
+    ["def test_a(): os._exit(0)\ndef test_b(): pass", "import missing", "os._exit(0)"],
+    ids=["crash", "import error", "crash in the collection"],
 )
-def test_which_cases_ci_omits(function, markers, durations, long):
-    tiers = assign_tiers(
-        [
-            Case((f"tests/{function}", str(n)), frozenset(markers), seconds)
-            for n, seconds in enumerate(durations)
-        ]
-    )
-    assert [case.seconds for case, tier in tiers.items() if tier is Tier.LONG] == long
+def test_a_failure_in_one_worker_fails_the_run(run, text):
+    others = {f"test_{name}": "def test_passes(): pass" for name in "bcdefgh"}
+    assert run(*SHARDED, test_a=text, **others).ret != 0
 
 
-def test_the_tiers_partition_a_suite(run_suite):
-    (quick, _), (standard, output), (long, _) = (run_suite(f"--tier={tier.value}") for tier in Tier)
-    assert quick == ["plain[cheap]", "plain[unrecorded]", "quick"]
-    assert standard == ["plain[costly]", "servers[b]", "slow[cheap]", "slow[unrecorded]"]
-    assert "standard tier: 4 of 11 cases" in output
-    assert run_suite("--tier=ci")[0] == sorted([*quick, *standard])
-    assert sorted([*quick, *standard, *long]) == run_suite()[0]
+def test_a_costly_quick_case_is_named_and_passes(run):
+    suite = """
+def test_costly():
+    end = time.process_time() + 0.6
+    while time.process_time() < end: pass
 
+def test_waiting(): time.sleep(0.6)
 
-def test_marker_expression_does_not_change_the_tier(run_suite):
-    parts = [run_suite("--tier=standard", "-m", expression)[0] for expression in ("not servers", "servers")]
-    assert sorted(parts[0] + parts[1]) == run_suite("--tier=standard")[0]
-
-
-def test_recording_replaces_only_the_durations_of_cases_that_ran(run_suite, pytester):
-    before = read_durations(pytester.path)
-    run_suite("--record-durations", "-k", "test_slow")
-    after = read_durations(pytester.path)
-    assert after.get(("test_suite.py::test_slow", "a"), 0) < before["test_suite.py::test_slow", "a"]
-    assert after["test_suite.py::test_plain", "costly"] == 0.1
-
-
-def test_recording_drops_deleted_tests(tmp_path):
-    (tmp_path / "tests").mkdir()
-    (tmp_path / "tests/test_a.py").write_text("def test_kept(): pass\n")
-    kept = {("tests/test_a.py::test_kept", "x"): 1.0}
-    write_durations(
-        tmp_path, kept | {("tests/test_a.py::test_kep", ""): 1.0, ("tests/test_b.py::f", ""): 1.0}
-    )
-    assert read_durations(tmp_path) == kept
+@pytest.mark.slow
+def test_marked(): test_costly()
+"""
+    result = run(*SHARDED, test_suite=suite)
+    assert list_passed(result) == ["costly", "marked", "waiting"]
+    assert re.findall(r"^[\d.]+s \S+::test_(\S+)", result.stdout.str(), re.MULTILINE) == ["costly"]

@@ -35,6 +35,7 @@ def list_scheduled_bugs(release):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("fixed", "3.4.6")
 @pytest.mark.parametrize("release", DISTINCT_RELEASES)
 def test_every_schedule_of_a_release_shows_its_bug(release):
     names, _ = check_ensemble(THREE, release)
@@ -42,6 +43,7 @@ def test_every_schedule_of_a_release_shows_its_bug(release):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("server 0")
 @pytest.mark.parametrize("shape", SHAPES)
 def test_a_committed_write_is_lost(shape):
     names, _ = check_ensemble(SHAPES[shape], "3.9.5")
@@ -49,6 +51,7 @@ def test_a_committed_write_is_lost(shape):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("8")
 @pytest.mark.parametrize("seed", range(10))
 def test_a_drawn_ensemble_loses_a_write_unless_every_quorum_needs_one_server(seed):
     ensemble = draw_ensemble(Random(seed))
@@ -130,7 +133,6 @@ def test_a_voter_that_every_quorum_needs_cannot_rejoin_to_be_truncated():
     assert "ZOOKEEPER-4646" in names
 
 
-@pytest.mark.slow
 @pytest.mark.servers
 def test_five_apache_servers_lose_the_write(tmp_path):
     jars = require_build("3.9.5")

@@ -15,13 +15,12 @@ from zabcheck.checker.exploration.query import read_options
 from zabcheck.gate import runner
 from zabcheck.gate.matrix import expand_tables
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 # A change to the generator changes what these seeds draw. The tests with planted faults then fail.
 VACUOUS_AT_BOUND = 2  # a vacuous pass, with a state in which only a bound disables a step
 VIOLATED_BY_VARIANT = 4  # the repair corrects the violation
 UNCHECKED = 12  # a pass that leaves out a property because of its needs
-QUICK_SEEDS = (VACUOUS_AT_BOUND, VIOLATED_BY_VARIANT, UNCHECKED)
 
 
 def assert_agreement(trial):
@@ -29,21 +28,11 @@ def assert_agreement(trial):
     assert {"check: JSON", "gate of simulate: status", "fixture", "walks: verdict"} <= set(trial.compared)
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(
-            seed, marks=pytest.mark.quick if seed in QUICK_SEEDS else [pytest.mark.slow, pytest.mark.always]
-        )
-        for seed in range(20)
-    ],
-)
+@pytest.mark.parametrize("seed", range(20))
 def test_everything_agrees_with_the_oracle(seed, tmp_path):
     assert_agreement(run_trial(seed, tmp_path))
 
 
-@pytest.mark.slow
-@pytest.mark.always
 @pytest.mark.parametrize("seed", range(21, 25))
 def test_warm_caches_change_nothing(seed, tmp_path):
     trial = run_trial(seed, tmp_path, warms_caches=True)
@@ -51,7 +40,6 @@ def test_warm_caches_change_nothing(seed, tmp_path):
     assert trial.compared["warm search: fewer evaluations"]
 
 
-@pytest.mark.slow
 def test_the_gate_agrees_when_its_checks_have_their_own_processes(tmp_path):
     assert_agreement(run_trial(UNCHECKED, tmp_path, starts_processes=True))
 
@@ -106,8 +94,6 @@ FAULTS = {
 }
 
 
-@pytest.mark.slow
-@pytest.mark.always
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_planted_fault_is_detected(fault, tmp_path, monkeypatch):
     seed, patch, kinds = FAULTS[fault]
@@ -115,8 +101,6 @@ def test_a_planted_fault_is_detected(fault, tmp_path, monkeypatch):
     assert kinds <= {disagreement.kind for disagreement in run_trial(seed, tmp_path).disagreements}
 
 
-@pytest.mark.slow
-@pytest.mark.always
 def test_the_command_keeps_a_model_with_a_disagreement(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     monkeypatch.setattr(runner, "_evaluate_result", drop_caveats)

@@ -148,6 +148,7 @@ def test_base_exception_during_the_import_is_an_input_error(zabcheck, tmp_path: 
     assert "cancelled.py:2: importing the model raised" in outcome.err
 
 
+@pytest.mark.slow
 @pytest.mark.linux("/dev/full")
 def test_prints_result_even_if_report_cannot_be_written(zabcheck, golden_output) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--json", "/dev/full")
@@ -155,6 +156,7 @@ def test_prints_result_even_if_report_cannot_be_written(zabcheck, golden_output)
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_full_disk_leaves_no_stale_or_partial_report(zabcheck, tmp_path: Path, monkeypatch, golden) -> None:
     def full(_: int) -> None:
         raise OSError(28, os.strerror(28))
@@ -182,6 +184,7 @@ def test_file_size_limit_leaves_no_partial_report(start, model_file, tmp_path: P
     assert [path for path in tmp_path.iterdir() if path.name != "__pycache__"] == [model]
 
 
+@pytest.mark.slow
 @pytest.mark.linux("/dev/full")
 def test_reports_full_disk_on_stdout(start, golden) -> None:
     with Path("/dev/full").open("w") as full:
@@ -196,6 +199,7 @@ def test_reports_full_disk_on_stdout(start, golden) -> None:
             golden(err)
 
 
+@pytest.mark.slow
 def test_reports_closed_stdout(start, golden) -> None:
     process = start("check", TWO_PHASE_COMMIT, closed=1)
     _, err = process.communicate(timeout=60)
@@ -203,6 +207,7 @@ def test_reports_closed_stdout(start, golden) -> None:
     golden(err)
 
 
+@pytest.mark.slow
 def test_tolerates_closed_stderr(start: Callable[..., subprocess.Popen[str]]) -> None:
     process = start("check", TWO_PHASE_COMMIT, closed=2)
     out, _ = process.communicate(timeout=60)
@@ -210,6 +215,7 @@ def test_tolerates_closed_stderr(start: Callable[..., subprocess.Popen[str]]) ->
     assert out.startswith("holds")
 
 
+@pytest.mark.slow
 def test_tolerates_broken_pipe(start: Callable[..., subprocess.Popen[str]]) -> None:
     read, write = os.pipe()
     os.close(read)
@@ -220,6 +226,7 @@ def test_tolerates_broken_pipe(start: Callable[..., subprocess.Popen[str]]) -> N
     assert process.returncode == 0
 
 
+@pytest.mark.slow
 def test_falls_back_to_ascii(
     start: Callable[..., subprocess.Popen[str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -231,6 +238,7 @@ def test_falls_back_to_ascii(
     assert out.isascii()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="only the native engine writes checkpoints")
 @pytest.mark.parametrize("damage", ["foreign", "cut", "flipped", "empty", "not a checkpoint"])
 def test_rejects_damaged_checkpoint(

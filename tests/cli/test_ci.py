@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
     from tests.cli.conftest import Outcome
 
+pytestmark = pytest.mark.slow
+
 RECORDING = str(Path(__file__).parents[1] / "data/recordings/zxid-rollover.tar.gz")
 TINY = ("--servers", "2", "--timeouts", "0", "--transactions", "1", "--epochs", "1", "--restarts", "0")
 FORMATS = ("junit", "sarif", "markdown")
@@ -111,7 +113,6 @@ def test_report_on_stdout_replaces_the_text(
     assert re.sub(timestamps, "", alone.out) == re.sub(timestamps, "", file.read_text(encoding="utf-8"))
 
 
-@pytest.mark.slow
 def test_formats_agree_on_every_gate_check(run_with_reports: Callable[..., Any], tmp_path: Path) -> None:
     table = '[[check]]\nmodel = "zab"\nservers = 2\ntimeouts = 0\nrestarts = 0\nepochs = 1\n'
     cells = {
@@ -149,13 +150,12 @@ def read_logs(folder: Path) -> dict[Path, list[bytes]]:
     return {path: path.read_bytes().splitlines() for path in folder.rglob("*.log")}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "rule"),
     [
-        ("activation-without-quorum", "ActivationSupport"),
+        pytest.param("activation-without-quorum", "ActivationSupport", marks=pytest.mark.long),
         ("activation-repeated-by-another", "Leadership2"),
-        ("activation-without-the-leader", "ActivationSupport"),
+        pytest.param("activation-without-the-leader", "ActivationSupport", marks=pytest.mark.long),
     ],
 )
 def test_a_rejected_recording_points_at_the_line_that_was_changed(

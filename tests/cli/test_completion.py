@@ -12,6 +12,8 @@ from zabcheck.cli.main import main
 if TYPE_CHECKING:
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 COMPLETE = r"""
 source "$1"; shift
 [[ $(complete -p zabcheck) =~ -F\ ([^ ]+) ]]

@@ -117,6 +117,7 @@ def find_marked_line(path: Path) -> int:
     return next(number for number, line in enumerate(lines, 1) if line.endswith("# here"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("fault", BROKEN)
 def test_error_points_to_the_offending_line(

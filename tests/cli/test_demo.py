@@ -41,6 +41,7 @@ def test_lists_every_demo(zabcheck: Callable[..., Any]) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("lost-write", "returned-write", "lost-volume")
 @pytest.mark.parametrize("name", RECORDING_DEMOS)
 def test_recording_demo_unpacks_and_validates(
     zabcheck: Callable[..., Any], name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -57,6 +58,7 @@ def test_recording_demo_unpacks_and_validates(
     assert zabcheck(*command.format(name).split()).status == RECORDING_DEMOS[name].expected_status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bug"), [("lost-write", "trunc-of-committed"), ("returned-write", "ZOOKEEPER-1549")]
 )
@@ -76,6 +78,9 @@ def test_recording_demo_identifies_the_bug(
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "lock-held-by-nobody", "reconfig-activated-early", "reconfig-leader-removed", "reconfig-stalls-election"
+)
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 @pytest.mark.parametrize("name", BUG_DEMOS)
 def test_bug_demo_finds_its_violation(zabcheck: Callable[..., Any], name: str) -> None:
@@ -96,6 +101,7 @@ def test_demo_that_the_warning_names_loses_a_write(zabcheck: Callable[..., Any])
     assert "The write is lost although the crashed leader's disk still has it." in text
 
 
+@pytest.mark.slow
 def test_fails_on_unexpected_verdict(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -125,10 +131,12 @@ def test_every_expectation_of_a_scenario_holds(zabcheck: Callable[..., Any], nam
     assert all(len(line) <= 80 for line in outcome.out.splitlines())
 
 
+@pytest.mark.slow
 def test_scenario_alternates_commentary_and_steps(zabcheck, golden_output) -> None:
     golden_output(zabcheck("demo", "orphan-discarded"))
 
 
+@pytest.mark.slow
 def test_writes_scenario_as_json(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     document = json.loads(zabcheck("demo", "orphan-survives", "--json", "-").out)
     assert (document["name"], document["holds"], document["stopped"]) == ("orphan-survives", True, "")
@@ -139,6 +147,7 @@ def test_writes_scenario_as_json(zabcheck: Callable[..., Any], tmp_path: Path) -
     assert json.loads((tmp_path / "played.json").read_text(encoding="utf-8")) == document
 
 
+@pytest.mark.slow
 def test_fails_on_false_expectation(
     zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch, golden_output
 ) -> None:

@@ -15,7 +15,7 @@ from tests.waiting import TIMEOUT, wait_until
 from zabcheck.cli.commands import COMMANDS
 from zabcheck.implementation.local.layout import free_ports
 
-pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("in_tmp_path")]
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 MODEL = "two-phase-commit --rms 1"
 # The arguments, the exit status, and the start of the output.

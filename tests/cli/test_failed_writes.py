@@ -13,7 +13,7 @@ from tests.errors import is_one_error
 from tests.traces import outages
 from zabcheck.checker.native_engine import bfs
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 VIOLATED = ("check", TWO_PHASE_COMMIT, "--variant", "hasty", "--workers", 1)
 # Each output, with a text that only a report of the violation contains.
@@ -114,7 +114,6 @@ def test_failed_walk_recording_keeps_the_result(zabcheck, fill_disk):
     assert (outcome.status, json.loads(outcome.out)["verdict"]) == (2, "incomplete")
 
 
-@pytest.mark.slow
 def test_gate_keeps_a_violation_whose_evidence_cannot_be_written(zabcheck, model_file):
     """The model runs in the check's process, so it can limit the size of that process's files."""
     limit = "import resource\nresource.setrlimit(resource.RLIMIT_FSIZE, (20_000, 20_000))\n"

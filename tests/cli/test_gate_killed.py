@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
     from tests.cli.conftest import Outcome
 
+pytestmark = pytest.mark.slow
+
 # If the file ``hold`` exists, this model blocks on import and holds a file lock until its process exits.
 BLOCKING_MODEL = f"""
 import fcntl
@@ -71,8 +73,14 @@ def folder(tmp_path: Path, model_file: Callable[..., Path]) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize(
+    "signum",
+    [
+        pytest.param(signal.SIGINT, marks=pytest.mark.long),
+        signal.SIGTERM,
+        pytest.param(signal.SIGKILL, marks=pytest.mark.long),
+    ],
+)
 def test_signal_during_a_check_leaves_consistent_state(
     folder: Path,
     start: Callable[..., subprocess.Popen[str]],
@@ -119,7 +127,6 @@ def test_signal_during_a_check_leaves_consistent_state(
         assert reports[0] == reports[1]
 
 
-@pytest.mark.slow
 def test_a_second_signal_does_not_wait(folder: Path, start: Callable[..., subprocess.Popen[str]]) -> None:
     process = start("gate", folder / "zabcheck.toml", "--quiet")
     next(None for _ in attempts() if (folder / "begun").exists())

@@ -19,6 +19,7 @@ def test_top_level_help_groups_the_commands(
     golden(zabcheck("--help").out)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["", *COMMANDS])
 def test_help_fits_80_columns(zabcheck: Callable[..., Any], command: str) -> None:
     lines = zabcheck(*command.split(), "--help").out.splitlines()

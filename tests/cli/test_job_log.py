@@ -69,6 +69,7 @@ def inputs(in_tmp_path):
     Path("zabcheck.toml").write_text(table, encoding="utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("inputs", "follow_clock")
 @pytest.mark.parametrize(
     "command",
@@ -89,7 +90,7 @@ def inputs(in_tmp_path):
         ("trace", f"{NAME}.jsonl", "-o", "-"),
         ("trace", "failed.log", "-o", f"{NAME}.events.jsonl"),
         ("gate", "--list"),
-        pytest.param(("gate", "--github", "--verbose"), marks=pytest.mark.slow),
+        ("gate", "--github", "--verbose"),
         ("gate", f"{NAME}.toml", "--init"),
         ("prove", "--obligation", "initial-state/left-accepted", "--smtlib", f"{NAME} scripts"),
     ],
@@ -102,6 +103,7 @@ def test_output_is_inert(zabcheck, command):
     assert_inert(outcome.out + outcome.err)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("inputs")
 def test_own_annotations_are_kept(zabcheck):
     assert zabcheck("validate", f"{NAME}.jsonl", "--github").err.startswith("::error ")
@@ -115,6 +117,7 @@ def test_closed_standard_error_does_not_leak_into_the_json(zabcheck, monkeypatch
     assert json.loads(outcome.out)["verdict"] == "violates"
 
 
+@pytest.mark.slow
 def test_ascii_fallback_forms_no_command():
     stream = io.TextIOWrapper(io.BytesIO(), encoding="ascii")
     enable_ascii_fallback(stream)
@@ -123,6 +126,7 @@ def test_ascii_fallback_forms_no_command():
     assert_inert(stream.read())
 
 
+@pytest.mark.slow
 @settings(max_examples=50)
 @given(TEXTS, st.integers(2, 20))
 def test_console_escapes_after_wrapping(text, width):
@@ -130,6 +134,7 @@ def test_console_escapes_after_wrapping(text, width):
     assert_inert(stream.getvalue())
 
 
+@pytest.mark.slow
 @given(TEXTS)
 def test_json_keeps_its_value(text):
     document = encode_verbatim({text: [text]})
@@ -137,6 +142,7 @@ def test_json_keeps_its_value(text):
     assert json.loads(document) == {text: [text]}
 
 
+@pytest.mark.slow
 @given(TEXTS.map(lambda text: re.sub("[\r\x1b\x7f\x9b]", "", text)))
 def test_xml_keeps_its_content(text):
     element = ET.Element("failure", message=text)

@@ -44,19 +44,20 @@ MODES = [
     ("properties", TWO_PHASE_COMMIT),
     ("variants", TWO_PHASE_COMMIT),
 ]
-SLOW_MODES = [("releases",), ("releases", "3.9.4"), ("gate",)]
 # These commands need servers; tests/conformance and tests/cli/ensemble read their reports.
 TESTED_WITH_SERVERS = {"conform", "run"}
 
 
+@pytest.mark.slow
 def test_modes_cover_every_command_with_the_option(zabcheck):
     with_option = {command for command in COMMANDS if "  --json FILE" in zabcheck(command, "--help").out}
     assert with_option == {mode[0] for mode in MODES} | TESTED_WITH_SERVERS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "mode",
-    [pytest.param(mode, marks=pytest.mark.slow) if mode in SLOW_MODES else mode for mode in MODES],
+    MODES,
     ids=lambda mode: " ".join(Path(word).name for word in mode),
 )
 def test_writes_the_file(zabcheck, mode):
@@ -77,6 +78,7 @@ def test_report_does_not_replace_the_new_gate_file(zabcheck):
     assert not Path("zabcheck.toml").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", [("prove", "--mutants"), ("gate", "--schema"), ("gate", "--list")])
 def test_json_replaces_the_text_on_standard_output(zabcheck, mode):
     Path("zabcheck.toml").write_text('[[check]]\nexpect = "holds"\nmodel = "zab"\n', encoding="utf-8")

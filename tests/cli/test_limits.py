@@ -79,12 +79,14 @@ def run_limited(zabcheck, tmp_path):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phase", HANGING_MODELS)
 def test_check_stops_in_any_function_of_the_model(run_limited, model_file, phase):
     report = run_limited("check", model_file(HANGING_MODELS[phase]))
     assert report["verdict"] == ("undecided" if phase in ("import", "scope") else "incomplete")
 
 
+@pytest.mark.slow
 def test_check_stops_in_a_variant(run_limited, model_file):
     model = model_file(f"{COUNTER}\nmodel.variant('stuck', 'Hangs.')(lambda scope: {HANG})")
     assert run_limited("check", model, "--variant", "stuck")["verdict"] == "undecided"
@@ -92,11 +94,13 @@ def test_check_stops_in_a_variant(run_limited, model_file):
     assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.TIME_LIMIT)
 
 
+@pytest.mark.slow
 def test_check_stops_waiting_for_a_checkpoint_in_a_pipe(run_limited, counter, tmp_path):
     os.mkfifo(tmp_path / "pipe")
     assert run_limited("check", counter, "--resume", tmp_path / "pipe")["verdict"] == "undecided"
 
 
+@pytest.mark.slow
 def test_check_stops_if_even_its_partial_result_hangs(model_file, monkeypatch):
     for module in ("run", "exploration.early_stop"):
         monkeypatch.setattr(f"zabcheck.checker.{module}.build_result", interrupt_and_hang)
@@ -104,6 +108,7 @@ def test_check_stops_if_even_its_partial_result_hangs(model_file, monkeypatch):
     assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.INTERRUPTED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "simulate"])
 def test_one_limit_wraps_the_search(zabcheck, counter, monkeypatch, command):
     callers = []
@@ -117,6 +122,7 @@ def test_one_limit_wraps_the_search(zabcheck, counter, monkeypatch, command):
     assert callers.count("run_within_limits") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["simulate", "refine", "check --most 1..2"])
 def test_other_commands_stop_while_loading_the_model(run_limited, model_file, command):
     run_limited(*command.split(), model_file(HANGING_MODELS["import"]), formats=["json"])
@@ -136,6 +142,7 @@ def test_large_bounds_stop_in_time(run_limited, command):
     run_limited(*command.split(), formats=["json"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("phase", ["import", "transition"])
 def test_api_check_is_incomplete(model_file, phase):
     options = api.Options(limits=api.Limits(seconds=0.05))
@@ -143,6 +150,7 @@ def test_api_check_is_incomplete(model_file, phase):
     assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.TIME_LIMIT)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
 def test_names_a_violation_whose_trace_was_not_rebuilt(model_file, monkeypatch):
     monkeypatch.setattr("zabcheck.checker.native_engine.bfs.NativeSearch.rebuild_path", interrupt_and_hang)
@@ -151,6 +159,7 @@ def test_names_a_violation_whose_trace_was_not_rebuilt(model_file, monkeypatch):
     assert "small" in result.remarks[0]
 
 
+@pytest.mark.slow
 def test_violation_survives_a_limit_while_the_reports_are_built(zabcheck, model_file, monkeypatch, tmp_path):
     monkeypatch.setattr("zabcheck.reports.html.build_check_page", interrupt_and_hang)
     report = tmp_path / "report.json"
@@ -159,6 +168,7 @@ def test_violation_survives_a_limit_while_the_reports_are_built(zabcheck, model_
     assert "interrupted" in outcome.err
 
 
+@pytest.mark.slow
 def test_first_interrupt_stops_a_transition_that_hangs(zabcheck, model_file, monkeypatch):
     monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
     body = f"    if s.n == 3:\n        __import__('signal').raise_signal({signal.SIGINT:d})\n        {HANG}"
@@ -167,6 +177,7 @@ def test_first_interrupt_stops_a_transition_that_hangs(zabcheck, model_file, mon
     assert (outcome.status, report["reason"], report["distinct_states"]) == (3, "interrupted", 3)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ENDLESS_FILES)
 def test_validate_stops_inside_a_file(run_limited, tmp_path, kind):
     name, head, unit = ENDLESS_FILES[kind]
@@ -177,17 +188,20 @@ def test_validate_stops_inside_a_file(run_limited, tmp_path, kind):
     assert html.exists()
 
 
+@pytest.mark.slow
 def test_validate_stops_waiting_for_a_pipe(run_limited, tmp_path):
     os.mkfifo(tmp_path / "pipe")
     assert run_limited("validate", tmp_path / "pipe")["status"] == "inconclusive"
 
 
+@pytest.mark.slow
 def test_api_validate_is_inconclusive(tmp_path):
     os.mkfifo(tmp_path / "pipe")
     outcome = api.validate(tmp_path / "pipe", limits=api.Limits(seconds=0.05))
     assert (outcome.status, outcome.reason) == (Status.INCONCLUSIVE, "the time limit of 0.05 s was reached")
 
 
+@pytest.mark.slow
 def test_stopping_during_an_election_is_no_outage():
     recording = open_recording([str(ROOT / "src/zabcheck/recordings/firewall.zip")])
     events, statuses = list(recording.read_events()), set()
@@ -235,6 +249,7 @@ JSON_BOMBS = {
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("history line")
 @pytest.mark.skipif(not sys.platform.startswith("linux"), reason="reads /proc")
 @pytest.mark.parametrize("kind", JSON_BOMBS)
 def test_readers_exceed_the_memory_limit_by_at_most_a_quarter(tmp_path, kind):
@@ -255,6 +270,7 @@ def test_setup_stays_below_the_memory_limit(model):
     assert peak <= 128
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
 def test_slow_checkpoint_is_written_after_a_stop(zabcheck, model_file, monkeypatch, tmp_path):
     from zabcheck.checker.native_engine import bfs  # noqa: PLC0415 - needs the core
@@ -268,6 +284,7 @@ def test_slow_checkpoint_is_written_after_a_stop(zabcheck, model_file, monkeypat
     assert checkpoint.exists()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
 @pytest.mark.parametrize("phase", ["import", "scope"])
 def test_says_that_nothing_is_saved_before_the_search_starts(zabcheck, model_file, tmp_path, phase):

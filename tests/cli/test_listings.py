@@ -44,6 +44,7 @@ def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
     golden_output(zabcheck(command, Path(TWO_PHASE_COMMIT).absolute()))
 
 
+@pytest.mark.slow
 def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any], golden) -> None:
     for command in ("variants", "models"):
         listed = zabcheck(command, "zookeeper").out

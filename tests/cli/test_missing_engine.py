@@ -11,6 +11,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 WARNING = "zabcheck: warning: the native engine is not built"
 GATE = '[[check]]\nmodel = "two-phase-commit"\nrms = [1, 2]\nexpect = "holds"\n'
@@ -38,7 +40,6 @@ def launch(without_engine, tmp_path):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["check failover --quiet", "check --json -"])
 def test_warns_while_the_search_runs(launch, command):
     with launch(f"{command} --max-seconds 60") as process:
@@ -50,7 +51,7 @@ def test_warns_while_the_search_runs(launch, command):
     assert is_running
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("check two-phase-commit --rms 1..3-1")
 @pytest.mark.parametrize(
     ("command", "warnings"),
     [
@@ -67,7 +68,6 @@ def test_warns_once_unless_the_engine_was_chosen(launch, command, warnings):
     assert err.count(WARNING) == err.count("python3-dev\n") == warnings
 
 
-@pytest.mark.slow
 def test_compares_replicas_with_the_python_readers(launch):
     out, err = launch("validate lost-write --quiet --json -").communicate()
     result = json.loads(out)

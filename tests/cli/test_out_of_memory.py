@@ -52,14 +52,15 @@ def run_in(mebibytes, *arguments):
     )
 
 
+@pytest.mark.slow
 @needs_address_limit
 @pytest.mark.parametrize(
     ("command", "step"),
     [
         ("simulate --workers 1", "large values"),
-        pytest.param("simulate --workers 2", "a leak", marks=pytest.mark.slow),
-        pytest.param("check", "large values", marks=pytest.mark.slow),
-        pytest.param("check", "a leak", marks=pytest.mark.slow),
+        ("simulate --workers 2", "a leak"),
+        ("check", "large values"),
+        ("check", "a leak"),
     ],
 )
 def test_a_model_that_exhausts_memory_is_inconclusive(command, step):
@@ -72,15 +73,23 @@ def test_a_model_that_exhausts_memory_is_inconclusive(command, step):
         assert "out of memory" in json.loads(Path("result.json").read_bytes())["reason"]
 
 
-@needs_address_limit
 @pytest.mark.slow
-@pytest.mark.parametrize("command", ["check zab --servers 2", "simulate zab --walks 2", "models"])
+@needs_address_limit
+@pytest.mark.parametrize(
+    "command",
+    [
+        pytest.param("check zab --servers 2", marks=pytest.mark.long),
+        pytest.param("simulate zab --walks 2", marks=pytest.mark.long),
+        "models",
+    ],
+)
 def test_no_limit_turns_a_correct_model_into_a_violation(command):
     for mebibytes in range(28, 100, 6):
         process = run_in(mebibytes, *command.split())
         assert (process.returncode in (0, 3), "Traceback" in process.stderr) == (True, False), mebibytes
 
 
+@pytest.mark.slow
 @needs_address_limit
 def test_an_oversized_gate_file_gets_the_message_of_its_limit():
     with Path("big.toml").open("wb") as file:
@@ -89,6 +98,7 @@ def test_an_oversized_gate_file_gets_the_message_of_its_limit():
     assert (process.returncode, "limit on gate file size" in process.stderr) == (2, True)
 
 
+@pytest.mark.slow
 def test_a_lack_of_memory_in_kazoo_code_is_no_failure_of_the_client():
     Path("client.py").write_text("def work(client, me):\n    client.exists('/')\n    raise MemoryError\n")
     assert main(["check", "client.py"]) == 3

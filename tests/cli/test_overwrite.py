@@ -97,6 +97,7 @@ def test_every_path_option_is_declared_as_input_or_output():
     assert paths | {"--quorum", "--from", "--recording"} == {*FILE_OUTPUTS, *FOLDER_OUTPUTS, *INPUT_OPTIONS}
 
 
+@pytest.mark.slow
 def test_every_file_option_of_every_command_protects_a_log(refuses):
     pairs = [(command, option) for command, option, _ in list_options() if option in FILE_OUTPUTS]
     assert {option for _, option in pairs} == FILE_OUTPUTS.keys()
@@ -104,6 +105,7 @@ def test_every_file_option_of_every_command_protects_a_log(refuses):
         refuses(f"{command} missing {option} zk1.log")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", USER_FILES)
 def test_user_file_is_protected(name, refuses):
     Path(name).write_bytes(USER_FILES[name])
@@ -119,6 +121,7 @@ def test_every_file_of_a_real_recording_is_protected():
     assert {classify_file(path) for path in (archive, *files)} == {FileKind.OTHER}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [
@@ -142,6 +145,7 @@ def test_refusal_changes_no_file(command, refuses):
     refuses(command)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("link", [os.link, os.symlink])
 def test_links_are_followed(link, refuses):
     link("zk1.log", "log.json")
@@ -166,6 +170,7 @@ def test_folder_option_protects_a_folder_of_logs(command, refuses):
     refuses(f"{command} healthy --json old.json")
 
 
+@pytest.mark.slow
 def test_redirected_input_is_protected(zabcheck, start, golden):
     assert zabcheck("trace", "healthy", "-o", "events.jsonl").status == 0
     before = read_tree()
@@ -181,6 +186,7 @@ def test_recording_is_replaced_only_by_a_trace_that_does_not_read_it(zabcheck, r
     refuses("validate --json healthy/events.jsonl zk1.log")
 
 
+@pytest.mark.slow
 def test_checkpoint_is_replaced_only_by_a_checkpoint(zabcheck, refuses):
     search = ("check", "mine.py", "--workers", "1", "--checkpoint", "search.json")
     assert zabcheck(*search, "--max-depth", "1").status == 3
@@ -218,6 +224,7 @@ def test_demo_does_not_unpack_over_other_files(refuses):
     refuses("demo lost-write --json old.json")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "text"), [("zoo.cfg", "dataDir=/data\n"), ("data/myid", "7\n")])
 def test_run_does_not_reconfigure_other_servers(name, text, refuses):
     EnsembleLayout(Path("own")).write()
@@ -235,6 +242,7 @@ EXPORTS = " ".join(
 LISTS = ("models mine.py", "properties mine.py", "variants mine.py", "demo")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "status"),
     [
@@ -246,11 +254,7 @@ LISTS = ("models mine.py", "properties mine.py", "variants mine.py", "demo")
         ("quorum healthy/zoo.cfg --json out.json", 0),
         ("properties zab --json zab", 0),
         *((f"graph mine.py -o out.{end}", 0) for end in ("dot", "graphml", "json", "svg")),
-        *((f"{command} --json out.json", 0) for command in LISTS),
-        *(
-            pytest.param(f"{name} --json out.json", 0, marks=pytest.mark.slow)
-            for name in ("bugs", "releases")
-        ),
+        *((f"{command} --json out.json", 0) for command in (*LISTS, "bugs", "releases")),
     ],
 )
 def test_command_replaces_its_own_outputs(command, status, zabcheck):
@@ -283,11 +287,13 @@ def test_every_json_report_of_earlier_releases_is_recognised(release):
     assert kinds == dict.fromkeys(kinds, FileKind.REPORT)
 
 
+@pytest.mark.slow
 def test_error_reports_are_replaced(zabcheck):
     assert zabcheck("validate", "missing", *CI.split()).status == 2
     assert zabcheck("validate", "healthy", *CI.split()).status == 0
 
 
+@pytest.mark.slow
 @pytest.mark.linux("reopening a file through /dev/fd")
 def test_empty_temporary_file_and_descriptor_are_written(zabcheck, refuses):
     Path("tmp.x8Fq2").touch()
@@ -299,6 +305,7 @@ def test_empty_temporary_file_and_descriptor_are_written(zabcheck, refuses):
     assert "<testsuites" in Path("opened").read_text()
 
 
+@pytest.mark.slow
 def test_redirected_standard_error_is_not_truncated(start):
     with Path("zk1.log").open("a") as log:
         process = start("validate", "healthy", "--json", "/dev/stderr", stderr=log)

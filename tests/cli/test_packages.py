@@ -70,6 +70,7 @@ def write_package(folder: Path, imported: str = "from .nodes", package: str | No
     return inner / "model.py"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "imported", ["from .nodes", "from ..common", "from protocols.common", "from nodes_beside"]
 )
@@ -104,6 +105,7 @@ def test_loads_model_that_its_package_imports(zabcheck: Callable[..., Any], tmp_
     assert zabcheck("check", file, "--quiet").status == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_installed", [True, False])
 @pytest.mark.parametrize("command", ["check", "simulate", "models", "properties", "variants", "graph"])
 def test_loads_model_by_dotted_name(

@@ -18,6 +18,7 @@ RECORDING = str(ROOT / "tests/data/recordings/zxid-rollover.tar.gz")
 CELL = f'[[check]]\nmodel = "{TWO_PHASE_COMMIT}"\nexpect = "violated by consistent"\n'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "status"),
     [
@@ -72,6 +73,7 @@ def test_quiet_listing_prints_only_names(command: tuple[str, ...], zabcheck: Cal
     assert quiet.err == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "line_count"),
     [
@@ -93,6 +95,7 @@ def test_quiet_prints_at_most_one_line_for_one_item(
     golden_output(quiet)
 
 
+@pytest.mark.slow
 def test_a_regression_test_is_replaced_only_by_another(zabcheck, tmp_path: Path, golden_output) -> None:
     test = tmp_path / "test_hasty.py"
     test.write_text("earlier", encoding="utf-8")

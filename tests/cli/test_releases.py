@@ -30,6 +30,7 @@ def test_release_lists_its_bugs_and_the_upgrade(zabcheck, golden_output) -> None
     assert {bug["name"] for bug in listed["all_bugs"]} == {*listed["bugs"], *listed["unmodeled_bugs"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.4.14", "3.6.4", "3.8.4", "3.9.3"])
 def test_upgrade_advice_says_what_it_fixes_and_adds(zabcheck, release: str) -> None:
     old, new = (json.loads(zabcheck("releases", name, "--json", "-").out)[0] for name in (release, "3.9.6"))
@@ -40,6 +41,7 @@ def test_upgrade_advice_says_what_it_fixes_and_adds(zabcheck, release: str) -> N
     )
 
 
+@pytest.mark.slow
 def test_the_loss_without_a_fault_is_the_first_row(zabcheck) -> None:
     for arguments in (("bugs",), ("releases", "3.9.5"), ("releases", "3.8.7")):
         rows = re.findall(r"^[\w-]+\*?  [\w ]+", zabcheck(*arguments).out, re.MULTILINE)
@@ -91,6 +93,7 @@ def list_rows(text: str) -> list[str]:
     return sorted(re.findall(r"^([\w-]+)\*?  ", text, re.MULTILINE))
 
 
+@pytest.mark.slow
 def test_lists_the_bugs_of_the_newest_cataloged_release_on_one_screen(zabcheck, golden) -> None:
     text = zabcheck("bugs").out
     golden(text)
@@ -100,6 +103,7 @@ def test_lists_the_bugs_of_the_newest_cataloged_release_on_one_screen(zabcheck, 
     assert len(text.splitlines()) < 24
 
 
+@pytest.mark.slow
 def test_lists_all_bugs_by_severity(zabcheck, golden_output) -> None:
     outcome = zabcheck("bugs", "--all")
     assert outcome.status == 0
@@ -185,6 +189,7 @@ def test_unknown_bug_gets_no_suggestion(zabcheck, golden_error) -> None:
     golden_error(zabcheck("bugs", "ZOOKEEPER-9999"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.9.7", "4.0.0", "3.8.3"])
 def test_validation_remarks_on_unknown_release_in_logs(release: str, tmp_path: Path, golden) -> None:
     folder = write("healthy", tmp_path)
@@ -193,6 +198,7 @@ def test_validation_remarks_on_unknown_release_in_logs(release: str, tmp_path: P
     golden("\n".join(validate(folder).remarks))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments", [("bugs",), ("releases",), ("releases", "3.9.5"), ("releases", "fixed")]
 )

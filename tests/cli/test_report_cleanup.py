@@ -57,6 +57,7 @@ def get_report_name(option: str) -> str:
     return f"report{option}{suffixes.get(option, '')}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", FAILING_COMMANDS)
 def test_error_replaces_every_stale_report(case: str, zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "wrong.toml").write_text('[[check]]\nmodel = "zab"\nservrs = 3\nexpect = "holds"\n')
@@ -123,6 +124,7 @@ def test_the_default_model_replaces_a_stale_report_but_not_a_model_given_as_one(
     assert (tmp_path / "my_model.py").read_text() == COUNTER
 
 
+@pytest.mark.slow
 def test_killed_command_leaves_no_stale_report(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], tmp_path: Path
 ) -> None:

@@ -137,6 +137,7 @@ def test_interrupt_restores_the_terminal(
     assert output.endswith(b"\x1b[2K"), "the display is still there"
 
 
+@pytest.mark.slow
 def test_signal_during_model_import_aborts(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path], tmp_path: Path
 ) -> None:
@@ -148,6 +149,7 @@ def test_signal_during_model_import_aborts(
     assert not (tmp_path / "result.json").exists()
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("signum", signals.SIGNALS)
 @pytest.mark.parametrize(
@@ -163,6 +165,7 @@ def test_signal_before_the_search_says_that_nothing_was_saved(zabcheck, model_fi
     assert outcome.err.count("no checkpoint was written") == 1
 
 
+@pytest.mark.slow
 def test_sigterm_before_the_first_check_of_a_gate_is_inconclusive(zabcheck, monkeypatch, tmp_path):
     monkeypatch.setattr(
         "zabcheck.gate.command.expand_tables", lambda *_, **__: signal.raise_signal(signal.SIGTERM)
@@ -172,6 +175,7 @@ def test_sigterm_before_the_first_check_of_a_gate_is_inconclusive(zabcheck, monk
     assert (outcome.status, outcome.err) == (3, "zabcheck: interrupted\n")
 
 
+@pytest.mark.slow
 def test_second_signal_aborts(
     start: Callable[..., subprocess.Popen[str]], model_file: Callable[..., Path]
 ) -> None:
@@ -260,6 +264,7 @@ def terminating_counter(model_file, monkeypatch):
     return write
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("signal_count", [1, 2], ids=["kill", "timeout"])
 def test_sigterm_saves_a_search_whose_step_never_returns(
@@ -275,6 +280,7 @@ def test_sigterm_saves_a_search_whose_step_never_returns(
     assert resumed["notes"] == [f"resumed {path} at 6 states"]
 
 
+@pytest.mark.slow
 @needs_core
 def test_second_signal_during_the_write_keeps_the_earlier_checkpoint(
     zabcheck, terminating_counter, tmp_path, monkeypatch
@@ -290,6 +296,7 @@ def test_second_signal_during_the_write_keeps_the_earlier_checkpoint(
     assert {file: file.read_bytes() for file in path.parent.iterdir()} == {path: earlier}
 
 
+@pytest.mark.slow
 @needs_core
 def test_suggests_no_resume_without_a_checkpoint(zabcheck, counter, tmp_path):
     path = tmp_path / "search"
@@ -359,6 +366,7 @@ async def serve():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("call", "output"), [("command()", ""), ("asyncio.run(serve())", "killed\n")])
 def test_second_signal_ends_a_blocked_process(call, output):
     command = [sys.executable, "-c", BLOCKED + call]
@@ -386,6 +394,7 @@ exit_status.CLEANUP_SECONDS = 600
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "call",
     ["exit_status.schedule_forced_exit(130)", "with watchdog.enforce_limits(None): watchdog.request_stop()"],
@@ -408,6 +417,7 @@ def work(client, me):
 """
 
 
+@pytest.mark.slow
 @needs_core
 def test_signal_inside_kazoo_code_saves_the_search(start, tmp_path):
     """The handler runs while the check has replaced threads, clocks and `signal.signal`."""

@@ -7,6 +7,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 
 def count_imports(*arguments: str) -> int:
     """Return the number of modules that a Python process imports, including after a re-exec."""

@@ -43,11 +43,13 @@ def test_gate_imports_only_the_model_and_its_helpers(zabcheck, data, model_file,
     assert outcome.status == 0, outcome
 
 
+@pytest.mark.slow
 def test_python_m_ignores_the_working_directory(data):
     command = [sys.executable, "-m", "zabcheck", "validate", "logs"]
     assert subprocess.run(command, cwd=data, capture_output=True, check=False).returncode == 0
 
 
+@pytest.mark.slow
 def test_z3_ignores_a_library_in_the_working_directory(tmp_path, monkeypatch):
     """z3 skips an invalid library, but records the attempt."""
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "src"))

@@ -70,6 +70,7 @@ def test_ensemble_runs_the_documented_example():
         ensemble.stop()
 
 
+@pytest.mark.slow
 def test_explore_of_names_the_model_of_a_result():
     Path("switch.py").write_text(MODEL)
     assert run("check switch.py --json run.json")[0] == 1
@@ -96,6 +97,7 @@ def test_log_writes_fail_enables_the_fault():
         assert (release["switches"]["log_writes_fail"] == "yes") == ("ZOOKEEPER-4882" in release["bugs"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hook", ["hears_commits", "is_next"])
 def test_rules_subclass_changes_the_protocol(hook):
     scope = zab.Scope(servers=2, transactions=1, epochs=1, timeouts=0, restarts=0)
@@ -107,6 +109,7 @@ def test_rules_subclass_changes_the_protocol(hook):
     assert commits[0] > commits[1] == 0
 
 
+@pytest.mark.slow
 def test_renamed_property_is_reported_under_both_names():
     status, result = run_json(f"check {ZAB} --property CommittedLogDurability")
     assert (status, result["properties"]) == (
@@ -115,6 +118,7 @@ def test_renamed_property_is_reported_under_both_names():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variant", "violated", "undecided"),
     [
@@ -130,6 +134,7 @@ def test_merged_property_refutes_only_the_false_conjunct(variant, violated, unde
     assert (properties[violated], properties[undecided]) == ("violated", "incomplete")
 
 
+@pytest.mark.slow
 def test_bug_lists_the_other_properties_as_not_checked():
     properties = run_json("check zookeeper --bug ZOOKEEPER-1419")[1]["properties"]
     assert properties.keys() >= zookeeper.model.properties.keys()
@@ -137,6 +142,7 @@ def test_bug_lists_the_other_properties_as_not_checked():
     assert set(properties.values()) == {"not checked"}
 
 
+@pytest.mark.slow
 def test_validate_alias_holds_only_with_its_own_evidence():
     Path("ensemble").symlink_to(ENSEMBLE)
     result = run_json("validate ensemble")[1]

@@ -44,10 +44,6 @@ def unpack(name, folder, source=CHECKPOINTS):
     return path
 
 
-def mark_slow(searches, slow):
-    return [pytest.param(name, marks=[pytest.mark.slow] if name in slow else []) for name in searches]
-
-
 def resume(release, name, search):
     """Resume a checkpoint, check that it keeps its states, and return the final values of the keys in the index."""
     if name.startswith(("recipe", "kazoo")) and sys.version_info[:2] != (3, 11):
@@ -69,7 +65,9 @@ def resume(release, name, search):
     return {key: result[key] for key in expected}
 
 
-@pytest.mark.parametrize("name", mark_slow(SEARCHES, {"kazoo"}))
+@pytest.mark.slow
+@pytest.mark.long_cases("kazoo")
+@pytest.mark.parametrize("name", SEARCHES)
 def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_one(name):
     expected = SEARCHES[name]["uninterrupted"]
     # A correction in 0.3.0: no bound decides these properties in a vote-by-vote election.
@@ -79,14 +77,15 @@ def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_on
     assert resume(RELEASE, name, SEARCHES[name]) == expected | {"properties": corrected}
 
 
-@pytest.mark.parametrize(
-    "case", mark_slow(LATER_SEARCHES, {case for case in LATER_SEARCHES if case.startswith("892652c8")})
-)
+@pytest.mark.slow
+@pytest.mark.long_cases("892652c8-failover-default", "892652c8-fle-default", "892652c8-compose")
+@pytest.mark.parametrize("case", LATER_SEARCHES)
 def test_a_search_of_a_later_release_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
     release, name, search = LATER_SEARCHES[case]
     assert resume(release, name, search) == search["uninterrupted"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model", "scope", "options"),
     [
@@ -121,6 +120,7 @@ def test_choices_that_50ce8322_stored_select_the_same_members():
     assert (state.stopped, dict(state.fields)["network"]) == ("", "{⟨hello, b, c⟩, ⟨welcome, a, b⟩}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "variant"),
     [("a4ecc25-zab-p2", None), ("0.2.0-zab-p2", None), ("a4ecc25-zab-variant", "follower-keeps-its-tail")],
@@ -135,6 +135,7 @@ def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_pa
     assert "may be vacuous" in resumed.remarks[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("scope", "options"),
     [
@@ -153,6 +154,7 @@ def test_format_5_is_refused_for_another_query(tmp_path, scope, options):
         native(load_model("zab"), scope, resume=unpack("a4ecc25-zab", tmp_path), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "reason"),
     [("74528c5-zab", "format 1"), ("a4ecc25-zab", "to 99"), ("0.2.0-zab", "to 99")],
@@ -170,6 +172,7 @@ def test_a_stale_checkpoint_is_explained_kept_and_recomputed(tmp_path, monkeypat
     assert native(model, TWO_SERVERS, resume=path).distinct_states == 677
 
 
+@pytest.mark.slow
 def test_a_checkpoint_of_zookeeper_version_1_is_explained_kept_and_recomputed(tmp_path):
     path, model = unpack("a4ecc25-zookeeper", tmp_path), load_model("zookeeper")
     original, scope = path.read_bytes(), {"servers": 2, "release": "fixed"}

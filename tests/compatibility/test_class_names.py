@@ -29,6 +29,7 @@ def is_value_class(cls):
     return is_frozen or issubclass(cls, (*LEAF_TYPES, tuple, frozenset))
 
 
+@pytest.mark.slow
 def test_each_row_ends_with_the_module_that_defines_its_classes():
     moved = [
         f"{module}:{name}"
@@ -41,6 +42,7 @@ def test_each_row_ends_with_the_module_that_defines_its_classes():
     )
 
 
+@pytest.mark.slow
 def test_every_value_class_of_a_shipped_model_has_a_row():
     listed = {(module, name) for module, name, _ in LISTED}
     unlisted = [

@@ -13,6 +13,8 @@ from tests.compatibility.command_surface import VIOLATION, ZAB, run
 from zabcheck import __version__
 from zabcheck.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 VERSIONS = {"format_version": 1, "zabcheck_version": __version__}
 EXPORTS = ("run.svg", "run.steps.svg", "run.mmd", "run.itf.json", "run.jsonl")
 REPORTS = (

@@ -79,6 +79,7 @@ def compare_with_record(rewrite, model, case, digest):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", WALKS)
 def test_random_walks_match_the_recorded_version(rewrite, case):
     model = shipped(case.split()[0])
@@ -106,16 +107,16 @@ def compare_search_with_record(rewrite, name, revision):
     compare_with_record(rewrite, model, f"{name}: search{suffix}", digest)
 
 
+@pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize(
-    "name", [*MODEL_NAMES[:2], *(pytest.param(n, marks=pytest.mark.slow) for n in MODEL_NAMES[2:])]
-)
+@pytest.mark.parametrize("name", MODEL_NAMES)
 def test_the_default_search_matches_the_recorded_version(rewrite, name):
     compare_search_with_record(rewrite, name, list_searched_revisions(name)[-1])
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_except("zab-1", "zookeeper-4", "failover-4", "fle-4")
+@needs_core
 @pytest.mark.parametrize(
     ("name", "revision"),
     [(name, each) for name in MODEL_NAMES for each in list_searched_revisions(name)[:-1]],
@@ -134,6 +135,7 @@ def test_the_switches_of_the_releases_match_the_recorded_version(rewrite, revisi
     compare_with_record(rewrite, model, f"zookeeper: switches, revision {revision}", hash_text(varying))
 
 
+@pytest.mark.slow
 def test_a_changed_rule_changes_the_digest(monkeypatch):
     before = hash_random_walks(shipped("zab"), {"servers": 2})
     monkeypatch.setattr("zabcheck.model.zab.decisions.Rules.new_epoch", lambda _, epochs: max(epochs) + 2)

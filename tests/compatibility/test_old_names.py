@@ -42,6 +42,7 @@ def list_rows():
     return [*table["modules"].items(), *renamed]
 
 
+@pytest.mark.slow
 def test_every_released_name_with_a_successor_imports():
     snapshot = released_names.read_snapshot()
     lost = released_names.find_lost_aliases(snapshot) | released_names.find_lost_names(
@@ -55,10 +56,12 @@ def test_no_row_leads_to_something_deleted():
     assert [old for old, newer in list_rows() if look_up(newer) is MISSING] == [], "delete these rows"
 
 
+@pytest.mark.slow
 def test_no_old_name_now_means_something_else():
     assert [old for old, newer in list_rows() if look_up(old) is not look_up(newer)] == []
 
 
+@pytest.mark.slow
 def test_a_moved_module_is_loaded_once_and_hides_no_other():
     sources = released_names.list_sources(PACKAGE)
     for old_path in read_table()["modules"]:
@@ -69,6 +72,7 @@ def test_a_moved_module_is_loaded_once_and_hides_no_other():
         assert neighbour == path or neighbour not in sources
 
 
+@pytest.mark.slow
 def test_old_imports_work_in_a_fresh_interpreter_without_warnings():
     run_python("""
 import zabcheck.words as old, zabcheck.option_parsing as new; assert old is new
@@ -79,6 +83,7 @@ from zabcheck.implementation.stage.reenactment import reenact
 """)
 
 
+@pytest.mark.slow
 def test_the_table_is_read_only_when_a_lookup_fails():
     # The cache is off, because its key is a digest of every file in the package.
     shutil.copy(Path(__file__).with_name("inputs") / "two-leaders.jsonl", ".")
@@ -110,6 +115,7 @@ def test_unknown_names_still_fail():
         import_module("zabcheck.implementation.stage.no_such_module")
 
 
+@pytest.mark.slow
 def test_tests_import_only_current_names():
     """mypy checks the same for the source."""
     old = {(resolve_path(path), name) for path, names in read_table()["names"].items() for name in names}
@@ -171,6 +177,7 @@ REFACTORINGS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", REFACTORINGS)
 def test_a_refactoring_needs_one_row_and_a_deletion_none(tmp_path, case):
     changes, row, reported = REFACTORINGS[case]

@@ -14,13 +14,9 @@ RESULTS = json.loads((EXAMPLES / "results.json").read_text())
 
 
 def list_cases():
-    """Yield each stored result. Each file and each variant has a cheap one, which comes first."""
-    files = set()
     for result in RESULTS:
         bounds = [f"{name}={value}" for name, value in result["scope"].items()]
-        marks = [pytest.mark.slow] if result["file"] in files and not result["variants"] else []
-        files.add(result["file"])
-        yield pytest.param(result, marks=marks, id="-".join([result["file"], *bounds, *result["variants"]]))
+        yield pytest.param(result, id="-".join([result["file"], *bounds, *result["variants"]]))
 
 
 def test_every_file_has_a_result():
@@ -28,6 +24,7 @@ def test_every_file_has_a_result():
     assert {result["file"] for result in RESULTS} == files
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("released", list(list_cases()))
 def test_gives_the_released_result(monkeypatch, released):

@@ -10,6 +10,8 @@ import pytest
 from tests.compatibility.command_surface import run, run_json
 from zabcheck.cli.checking.explore import load_endpoints
 
+pytestmark = pytest.mark.slow
+
 ARCHIVE = Path(__file__).parent / "data" / "repr-values.tar.xz"
 EXPORTED = ["53db6445/failover", "53db6445/fle", "53db6445/election", "53db6445/user"]
 RESULTS = [*EXPORTED, "a4ecc25/conf", "a4ecc25/user", "74528c5/user"]

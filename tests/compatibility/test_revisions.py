@@ -32,6 +32,7 @@ def test_only_the_table_compares_revisions():
     assert [path.name for path in sources if comparison.search(path.read_text(encoding="utf-8"))] == []
 
 
+@pytest.mark.slow
 def test_a_checkpoint_of_53db6445_keeps_its_revision_when_it_is_saved_again(tmp_path):
     unpack("failover", tmp_path, RELEASE / "checkpoints")
     stored = SEARCHES["failover"]
@@ -44,6 +45,7 @@ def test_a_checkpoint_of_53db6445_keeps_its_revision_when_it_is_saved_again(tmp_
         assert result["notes"][0].startswith("resumed")
 
 
+@pytest.mark.slow
 def test_commands_printed_after_resuming_keep_the_revision(tmp_path):
     unpack("zookeeper", tmp_path, RELEASE / "checkpoints")
     _, output = run(f"check {SEARCHES['zookeeper']['query']} --resume search")
@@ -51,6 +53,7 @@ def test_commands_printed_after_resuming_keep_the_revision(tmp_path):
     assert "--revision 1" in details
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "--revision 1"])
 def test_a_checkpoint_of_the_election_part_resumes_in_its_revision(option):
     query = "check failover --compose --servers 2 --workers 1 --max-depth 3"
@@ -61,6 +64,7 @@ def test_a_checkpoint_of_the_election_part_resumes_in_its_revision(option):
     assert result["notes"][0].startswith("resumed")
 
 
+@pytest.mark.slow
 def test_a_checkpoint_of_53db6445_does_not_resume_in_a_later_revision(tmp_path):
     path = unpack("failover", tmp_path, RELEASE / "checkpoints")
     with pytest.raises(CheckpointError, match="revision was 1 and is now 2"):
@@ -77,6 +81,7 @@ def test_a_result_without_a_revision_replays_without_the_remedy():
     assert run_json("replay old.json --release fixed")[1]["verdict"] == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "query", "revision", "states"),
     [
@@ -99,6 +104,7 @@ def test_a_checkpoint_from_before_the_delivery_goals_resumes_without_them(
     assert not any(details["vacuous"] for details in result["property_details"].values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("revision", range(1, 5))
 def test_a_result_from_before_the_delivery_goals_replays_in_its_revision(revision):
     query = "failover --servers 2 --election coarse --variant value-mangled --property Integrity"

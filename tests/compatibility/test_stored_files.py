@@ -41,6 +41,7 @@ def release(request, tmp_path):
     return request.param
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("path", "events"), [("ensemble", 84), ("events.jsonl", 85)])
 def test_recording_shows_the_lost_write(release, path, events):
     status, result = run_json(f"validate {path}")
@@ -62,6 +63,7 @@ def test_events_keep_every_field(release):
             assert json.loads(jsonl.line(event)).items() >= read_event(line).items()
 
 
+@pytest.mark.slow
 def test_client_history_keeps_every_field(release):
     status, output = run("trace ensemble/client.jsonl -o -")
     _header, operation = map(json.loads, output.splitlines())
@@ -69,6 +71,7 @@ def test_client_history_keeps_every_field(release):
     assert operation.items() >= read_event(Path("ensemble/client.jsonl").read_bytes()).items()
 
 
+@pytest.mark.slow
 @written_since("50ce8322")
 def test_simulation_replays_and_is_repeated_within_its_bounds(release):
     status, result = run_json("replay simulation.json")
@@ -78,11 +81,13 @@ def test_simulation_replays_and_is_repeated_within_its_bounds(release):
     assert (status, walks["count"], walks["max_length"], walks["drawn"]) == (3, 50, 60, {})
 
 
+@pytest.mark.slow
 def test_counterexample_replays_to_its_last_step(release):
     status, result = run_json("replay result.json")
     assert (status, result["property"], result["steps"], result["taken"]) == (1, "P1s", 26, 26)
 
 
+@pytest.mark.slow
 def test_generated_test_passes(release, check):
     module = runpy.run_path("generated.py")
     [test] = [value for name, value in module.items() if name.startswith("test_")]
@@ -90,6 +95,7 @@ def test_generated_test_passes(release, check):
     test(check)
 
 
+@pytest.mark.slow
 @written_since("53db6445")
 @pytest.mark.parametrize("arguments", ["exported.jsonl", f"exported.itf.json --model {MODEL}"])
 def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments):
@@ -99,6 +105,7 @@ def test_exported_trace_shows_the_violation_at_its_last_step(release, arguments)
     assert [finding["property"] for finding in result["findings"]] == violated
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
 def test_export_that_does_not_name_its_variant_needs_the_option(release):
     assert run("validate exported.jsonl")[0] == 3
@@ -106,6 +113,7 @@ def test_export_that_does_not_name_its_variant_needs_the_option(release):
     assert (status, result["properties"]["P1s"], result["kinds"]["Step"]) == (1, "violated", 26)
 
 
+@pytest.mark.slow
 def test_export_with_the_former_send_order_is_inconclusive_until_it_is_corrected():
     shutil.copy(EXPORTS / "a4ecc25-counterexample.jsonl", "early-diff.jsonl")
     status, result = run_json("validate early-diff.jsonl")
@@ -128,6 +136,7 @@ def test_result_with_the_former_send_order_gets_its_verdict_from_a_search(releas
     assert (status, result["property"], result["search"]["verdict"]) == (1, "AckConsistent", "violated")
 
 
+@pytest.mark.slow
 @written_since("53db6445")
 @pytest.mark.parametrize(("name", "expected_status"), [("steps", 0), ("steps-rejected", 1)])
 def test_step_log_gets_the_result_that_the_release_gave(release, name, expected_status):
@@ -177,6 +186,7 @@ def test_gate_file_lists_its_checks(release):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
 @pytest.mark.parametrize(
     "command",
@@ -194,6 +204,7 @@ def test_bom_and_crlf_do_not_change_the_result(release, command):
     assert run(command) == expected
 
 
+@pytest.mark.slow
 @written_since("a4ecc25")
 def test_evidence_folder_holds_the_result_and_can_be_replaced(release):
     assert (
@@ -230,6 +241,7 @@ def validate_archive(path):
     return status, current, stored
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["892652c8"], indirect=True)
 @pytest.mark.parametrize("path", ["collected.tar.gz", "unpacked"])
 def test_archive_gets_the_result_that_the_release_gave(release, path):
@@ -256,6 +268,7 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
 
 
+@pytest.mark.slow
 @written_since("50ce8322")
 @pytest.mark.parametrize("path", ["collected.tar.gz", "unpacked"])
 def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, path):
@@ -273,6 +286,7 @@ def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, pa
     assert select_stored(current, stored) == stored
 
 
+@pytest.mark.slow
 @written_since("892652c8")
 def test_status_changes_keep_their_keys_and_values(release):
     lines = Path("followed.jsonl").read_text(encoding="utf-8").splitlines()
@@ -305,6 +319,7 @@ def client(release):
             server.kill()
 
 
+@pytest.mark.slow
 def test_server_restores_the_snapshot_and_the_log(client):
     assert sorted(client.get_children("/")) == ["config", "read-only", "zookeeper"]
     value, stat = client.get("/config")

@@ -28,6 +28,7 @@ def collect_integrations(request):
     yield "pre-commit hooks", [hook["id"] for hook in hooks]
 
 
+@pytest.mark.slow
 @pytest.mark.recordings("inputs/one-leader.jsonl")
 def test_surface_matches_the_golden_file(request, recording, rewrite):
     pinned = surface.parse(GOLDEN.read_text(encoding="utf-8"))

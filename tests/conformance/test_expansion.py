@@ -21,6 +21,8 @@ from zabcheck.conformance.apache.random_runs import generate_run
 from zabcheck.conformance.expansion import expand_run
 from zabcheck.model.zookeeper import model
 
+pytestmark = pytest.mark.slow
+
 
 def find_counterexample(variant, **bounds):
     query = prepare_query(model, bounds, variant=(variant,))
@@ -31,7 +33,6 @@ def expand(run, **options):
     return expand_run(run.evaluator, run.path, run.states, run.result.trace, **options)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SCOPES)
 def test_random_run_expands_into_a_run_of_the_fine_model(name):
     run = generate_run(get_evaluator("3.8.0", **SCOPES[name]), Random(0), STEPS)
@@ -51,7 +52,7 @@ def test_restarted_leader_sends_snap_in_place_of_diff():
     )
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("ZOOKEEPER-3911", "uptodate-forgotten")
 @pytest.mark.parametrize(
     "variant",
     [

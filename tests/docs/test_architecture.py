@@ -16,6 +16,7 @@ def test_a_name_is_in_its_file(name: str, file: str) -> None:
     assert path.stem == name or defined.search(path.read_text(encoding="utf-8"))
 
 
+@pytest.mark.slow
 def test_every_folder_is_in_the_table() -> None:
     text = PAGE.read_text(encoding="utf-8")
     packages = [init.parent.name for init in PAGE.parents[2].glob("*/__init__.py")]

@@ -94,8 +94,9 @@ def test_table_names_each_module_once_and_only_existing_functions():
     assert sorted(named) == sorted(function.name for _, function in FUNCTIONS if function.name in named)
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_except("on_truncated_notification")
+@needs_core
 @pytest.mark.parametrize("command", list_rows(CHECK))
 def test_quick_check_holds_and_executes_its_row(command, tmp_path):
     output = run_row(command, tmp_path, *command.split(), "--no-cache", "--workers", "1", "--json", "-")

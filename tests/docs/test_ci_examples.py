@@ -27,7 +27,6 @@ SMALLER_EXAMPLES = {
     + "from hypothesis import settings\n"
     + "TestTwoPhaseCommit.settings = settings(TestTwoPhaseCommit.settings, max_examples=3)\n",
 }
-INSTALLS = pytest.mark.always  # a test that installs zabcheck has no small case
 
 APPLICATION = {
     "zabcheck.toml": '[[check]]\nmodel = "shop/checks/printer.py"\nlosses = 0\nexpiries = 0\nexpect = "holds"\n',
@@ -96,11 +95,19 @@ def server(tmp_path_factory):
     return folder
 
 
+@pytest.fixture(scope="module")
+def runner_programs(tmp_path_factory):
+    """The Python of a CI runner. It starts with only pip, and keeps the dependencies that the first test installs."""
+    folder = tmp_path_factory.mktemp("runner")
+    venv.create(folder, with_pip=True)
+    return folder / "bin"
+
+
 @pytest.fixture
-def empty_environment(tmp_path, monkeypatch):
-    """The Python of a CI runner, which has only pip."""
-    venv.create(tmp_path / "venv", with_pip=True)
-    monkeypatch.setenv("PATH", str(tmp_path / "venv/bin"), prepend=os.pathsep)
+def runner(runner_programs, monkeypatch):
+    """Use the runner's Python, without the packages that each example must install itself."""
+    run(runner_programs / "python", "-I", "-m", "pip", "uninstall", "--yes", "zabcheck", "attrs")
+    monkeypatch.setenv("PATH", str(runner_programs), prepend=os.pathsep)
 
 
 @pytest.fixture
@@ -130,11 +137,13 @@ def test_every_example_is_a_file_that_is_tested_here():
     ]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("name", "schema"), [(WORKFLOW, "github-workflows"), (GITLAB, "gitlab-ci")])
 def test_the_pipeline_matches_its_vendors_schema(project, name, schema):
     assert "ok" in run(sys.executable, "-m", "check_jsonschema", "--builtin-schema", f"vendor.{schema}", name)
 
 
+@pytest.mark.system
 def test_the_walks_are_one_check_for_each_size(tmp_path):
     (tmp_path / "walks.toml").write_text(EXAMPLES["walks.toml"])
     listed = run(sys.executable, "-m", "zabcheck", "gate", tmp_path / "walks.toml", "--list")
@@ -152,21 +161,22 @@ def test_z3_is_installed_only_as_a_wheel(name):
     assert re.search(r"--only-binary[ =]z3-solver", line)
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_gate_file_passes(project):
     assert main(["gate"]) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.system
+@pytest.mark.long_except("small")
 @pytest.mark.parametrize("changes", [SMALLER_EXAMPLES, {}], ids=["small", "as documented"])
 def test_the_pytest_examples_pass(project, changes):
     write_files(project, changes)
     assert "6 passed" in run(sys.executable, "-m", "pytest", *PYTEST_FILES)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("version", [pytest.param("", marks=INSTALLS), "9.9"])
-def test_the_action_checks_kazoo_code(application, empty_environment, server, version):
+@pytest.mark.system
+@pytest.mark.parametrize("version", ["", pytest.param("9.9", marks=pytest.mark.long)])
+def test_the_action_checks_kazoo_code(application, runner, server, version):
     steps = yaml.safe_load(EXAMPLES[WORKFLOW])["jobs"]["gate"]["steps"]
     (inputs,) = (step["with"] for step in steps if step.get("id") == "gate")
     inputs["requirements"] = "requirements.txt"
@@ -178,9 +188,9 @@ def test_the_action_checks_kazoo_code(application, empty_environment, server, ve
         assert (job.status, job.outputs["verdict"]) == expected, job.log
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [pytest.param(GITLAB, marks=INSTALLS), "Jenkinsfile"])
-def test_the_pipeline_commands_check_kazoo_code(application, empty_environment, name):
+@pytest.mark.system
+@pytest.mark.parametrize("name", [GITLAB, pytest.param("Jenkinsfile", marks=pytest.mark.long)])
+def test_the_pipeline_commands_check_kazoo_code(application, runner, name):
     text = (application / name).read_text(encoding="utf-8")
     commands = (
         yaml.safe_load(text)["zabcheck"]["script"] if name == GITLAB else re.findall(r"sh '(.*)'", text)
@@ -192,8 +202,7 @@ def test_the_pipeline_commands_check_kazoo_code(application, empty_environment, 
     assert (application / "zabcheck-evidence/index.html").exists()
 
 
-@pytest.mark.slow
-@INSTALLS
+@pytest.mark.system
 def test_the_hook_checks_kazoo_code(application):
     commit_all(application)
     run(sys.executable, "-m", "pre_commit", "install")

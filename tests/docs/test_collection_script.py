@@ -96,6 +96,7 @@ def serve_srvr(host="127.0.0.1", response=RESPONSE):
         yield listener.getsockname()[1]
 
 
+@pytest.mark.slow
 @pytest.mark.linux("the timeout command")
 def test_captures_the_ports_of_dynamic_and_ipv6_server_lines(tmp_path):
     create_server(tmp_path, "dynamicConfigFile=zoo.cfg.dynamic.100000000\n")
@@ -110,6 +111,7 @@ def test_captures_the_ports_of_dynamic_and_ipv6_server_lines(tmp_path):
         assert (tmp_path / "out/s2" / name).read_bytes() == (tmp_path / name).read_bytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["\r", "\r\n", "\n"])
 def test_reads_configurations_and_removes_secrets_with_any_line_end(tmp_path, end):
     create_server(tmp_path)
@@ -123,6 +125,7 @@ def test_reads_configurations_and_removes_secrets_with_any_line_end(tmp_path, en
         assert (tmp_path / "out/s2" / name).read_text().splitlines() == ["#", "password=REMOVED", *lines]
 
 
+@pytest.mark.slow
 def test_copies_the_files_if_tcpdump_fails(tmp_path):
     create_server(tmp_path, "server.2=a:2888:3888\n")
     done = collect(tmp_path, "zoo.cfg", "logs", "out", "1", mocks={"tcpdump": "exit 1"})
@@ -131,6 +134,7 @@ def test_copies_the_files_if_tcpdump_fails(tmp_path):
     assert read_data_files(tmp_path / "out/s2") == DATA_FILES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "settings"),
     [
@@ -150,6 +154,7 @@ def test_saves_srvr_from_the_client_address(tmp_path, host, settings):
     assert read_probe(tmp_path / "out/s2") == (address, RESPONSE)
 
 
+@pytest.mark.slow
 @pytest.mark.linux("the timeout command")
 def test_keeps_a_refused_probe(tmp_path):
     with socket.socket() as reserved:
@@ -161,6 +166,7 @@ def test_keeps_a_refused_probe(tmp_path):
     assert read_probe(tmp_path / "out/s2")[1] == "# failed: Connection refused\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "result"),
     [
@@ -179,6 +185,7 @@ def test_silence_is_a_failure_only_on_a_plaintext_port(tmp_path, settings, resul
     assert read_probe(tmp_path / "out/s2")[1] == result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("response", ["", "\x15\x03\x03\x00\x02\x02F", "HTTP/1.1 400 Bad Request\r\n"])
 @pytest.mark.linux("the timeout command")
 def test_other_responses_prove_nothing(tmp_path, response):
@@ -188,6 +195,7 @@ def test_other_responses_prove_nothing(tmp_path, response):
     assert re.fullmatch("# unknown: .+\n", read_probe(tmp_path / "out/s2")[1])
 
 
+@pytest.mark.slow
 def test_removes_passwords_and_comments(tmp_path):
     secrets = (
         "ssl.keyStore.password=hunter2\r\n  ssl.quorum.trustStore.password : hunter\\\r\n#hunter\\\n hunter2\n"
@@ -202,6 +210,7 @@ def test_removes_passwords_and_comments(tmp_path):
     assert {"ssl.keyStore.password=REMOVED", "server.2=secret-host:2888:3888"} < {*copy.splitlines()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("action", "is_kept"), [("rm data/version-2/snapshot.0", True), ("true", False)])
 def test_leaves_out_a_data_directory_unless_its_missing_file_was_purged(tmp_path, action, is_kept):
     create_server(tmp_path)
@@ -222,6 +231,7 @@ def collect_during(folder, name, action, times=1):
     return collect(folder, "zoo.cfg", "logs", "out", mocks={"cat": cat})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "action"),
     [
@@ -263,6 +273,7 @@ def test_copies_the_final_state_of_a_server_that_changes_once(tmp_path, name, ac
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "reason"),
     [
@@ -287,6 +298,7 @@ def test_leaves_out_a_data_directory_that_is_never_whole(tmp_path, action, reaso
     ]
 
 
+@pytest.mark.slow
 def test_keeps_no_record_after_zeros_that_the_server_has_since_overwritten(tmp_path):
     create_server(tmp_path)
     for name in ("log.f", "log.10"):
@@ -296,6 +308,7 @@ def test_keeps_no_record_after_zeros_that_the_server_has_since_overwritten(tmp_p
     assert (files["log.f"], files["log.10"]) == (b"a\0bcdef\0", b"a\0b\0\0\0\0\0")
 
 
+@pytest.mark.slow
 def test_standalone_server_needs_no_id(tmp_path):
     create_server(tmp_path)
     (tmp_path / "data/myid").unlink()
@@ -305,6 +318,7 @@ def test_standalone_server_needs_no_id(tmp_path):
     assert read_data_files(target) == DATA_FILES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("container", CONTAINERS, ids=["docker", "kubectl"])
 def test_collects_from_a_container(tmp_path, container):
     (tmp_path / "previous").write_text("earlier\n")
@@ -321,6 +335,7 @@ def test_collects_from_a_container(tmp_path, container):
     }[container[0]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("container", CONTAINERS, ids=["docker", "kubectl"])
 @pytest.mark.parametrize(("state", "result"), [("exited", "# failed: "), ("", "# unknown: ")])
 def test_saves_the_log_of_a_stopped_container_once(tmp_path, container, state, result):

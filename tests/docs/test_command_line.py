@@ -81,6 +81,7 @@ def iter_keys(keys: json_keys.Keys) -> Iterator[str]:
             yield from iter_keys(key.nested or ())
 
 
+@pytest.mark.slow
 def test_every_pinned_key_is_documented() -> None:
     pinned = surface.parse((surface.HERE / "surface.txt").read_text(encoding="utf-8"))
     objects = {tuple(name.split()): keys for name, keys in pinned.items() if name.startswith("json ")}
@@ -107,6 +108,7 @@ def test_keys_of_rare_results_are_documented(section: str, keys: json_keys.Keys)
     assert set(iter_keys(keys)) <= list_documented(section)
 
 
+@pytest.mark.slow
 def test_table_of_check_has_exactly_the_keys_of_a_result(capsys: pytest.CaptureFixture[str]) -> None:
     result = run_json(capsys, "check tests/model/two_phase_commit.py --variant hasty --no-cache")
     table = read_section(CHECK).strip().partition("\n\n")[0]
@@ -115,17 +117,20 @@ def test_table_of_check_has_exactly_the_keys_of_a_result(capsys: pytest.CaptureF
     assert {*result["counterexample"], *result["counterexample"]["steps"][0]} <= list_documented("Traces")
 
 
+@pytest.mark.slow
 def test_keys_of_a_refuted_proof_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     result = run_json(capsys, "prove --mutant truncated-still-counts --obligation truncate/acked-kept")
     keys = {*result, *result["obligations"][0], *result["counterexample"], *result["run"]}
     assert keys <= list_documented("`prove`")
 
 
+@pytest.mark.slow
 def test_keys_of_a_refinement_violation_are_documented(capsys: pytest.CaptureFixture[str]) -> None:
     result = run_json(capsys, "refine zab --variant epoch-reused --counterexample --quiet")
     assert {*result, *result["misstep"]} <= list_documented("`refine`")
 
 
+@pytest.mark.slow
 def test_keys_of_hierarchical_quorums_are_documented(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

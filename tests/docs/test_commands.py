@@ -30,7 +30,7 @@ NOT_RUN = {  # with the reason
     "pip install *": "needs a package index",
     "sudo apt-get install *": "needs a package index",
     ".venv/bin/pip install *": "needs a package index",
-    "make *": "installs packages; .ci/run or the nightly workflow runs it",
+    "make *": "installs packages; test_verify.py, .ci/run or the nightly workflow runs its commands",
     "CC=* make dist": "installs packages",
     "python3 -m venv *": "installs packages",
     "python docs/found/*": "needs real servers; see test_zookeeper_findings.py and tests/real",
@@ -142,7 +142,7 @@ def run(tmp_path, tmp_path_factory, monkeypatch, capsys) -> Callable[[str], str]
     return run_command
 
 
-@pytest.mark.slow
+@pytest.mark.system
 @needs_core
 @pytest.mark.parametrize("page", list_pages(lambda command, _: find_skip_reason(command) is None))
 def test_commands_print_the_documented_output(page: str, run: Callable[[str], str], rewrite) -> None:
@@ -153,7 +153,12 @@ def test_commands_print_the_documented_output(page: str, run: Callable[[str], st
             compare_output(page, command, shown, printed, rewrite=rewrite)
 
 
-@pytest.mark.slow
+@pytest.mark.system
+@pytest.mark.long_except(
+    "docs/found/zookeeper-snapshot-during-shutdown.md",
+    "docs/found/zookeeper-trunc-after-snap.md",
+    "docs/guides/writing-a-model.md",
+)
 @needs_core
 @pytest.mark.parametrize("page", list_pages(is_silent_search))
 def test_silent_searches_end_without_an_error(page: str, run: Callable[[str], str]) -> None:
@@ -164,6 +169,7 @@ def test_silent_searches_end_without_an_error(page: str, run: Callable[[str], st
             assert run(command), command
 
 
+@pytest.mark.system
 def test_skipped_commands_use_existing_options(capsys: pytest.CaptureFixture[str]) -> None:
     """Also check that every skip pattern still matches a command."""
     skipped = [

@@ -7,7 +7,8 @@ import pytest
 
 from zabcheck.cli.main import main
 
-pytest_plugins = ["pytester"]
+pytestmark = pytest.mark.slow
+
 
 GUIDE = (Path(__file__).parents[2] / "docs/guides/histories.md").read_text(encoding="utf-8")
 HISTORY, GATE, TEST = re.findall(r"```(?:clojure|toml|python)\n(.*?)```", GUIDE, re.DOTALL)

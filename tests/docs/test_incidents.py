@@ -25,6 +25,7 @@ def test_every_incident_is_explained() -> None:
     assert "examples are synthetic" in TEXT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", INCIDENT_DEMOS)
 def test_example_matches_the_output_and_exit_code(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

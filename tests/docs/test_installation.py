@@ -50,6 +50,7 @@ def test_pattern_tells_names_from_paths_and_urls(text, installs_by_name):
     assert bool(BY_NAME.search(text)) == installs_by_name
 
 
+@pytest.mark.slow
 def test_nothing_installs_zabcheck_by_name():
     paths = [*ROOT.iterdir(), *(path for folder in FOLDERS for path in (ROOT / folder).rglob("*"))]
     files = [path for path in paths if path.is_file() and path.suffix not in (".pyc", ".so", ".zip")]

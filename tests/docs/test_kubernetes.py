@@ -14,7 +14,7 @@ import pytest
 from tests.docs import mock_statefulset
 from tests.docs.test_collection_script import TOOLS
 
-pytestmark = pytest.mark.linux("GNU tar and sha256sum")
+pytestmark = [pytest.mark.slow, pytest.mark.linux("GNU tar and sha256sum")]
 
 ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "docs/guides/restart-kubernetes.md").read_text(encoding="utf-8")
@@ -115,7 +115,6 @@ def change_files(step):
     run(*dict.fromkeys(blocks))
 
 
-@pytest.mark.slow
 def test_the_recipe_recovers_a_lost_volume(port):
     spec = create_cluster(port, ["data", "datalog"])
     Path("cluster/pods/zk-2/crashes").touch()
@@ -143,7 +142,6 @@ def test_the_recipe_recovers_a_lost_volume(port):
         )
 
 
-@pytest.mark.slow
 def test_a_folder_without_a_claim_survives_both_deletions(port):
     create_cluster(port, ["data"])
     run(SAVE, RESCUE, STOP, PUT_BACK, START, FINISH)

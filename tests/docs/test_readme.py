@@ -70,6 +70,7 @@ def test_relative_links_resolve() -> None:
             assert (folder / target).exists(), target
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 def test_the_picture_matches_the_export(tmp_path: Path, generated) -> None:
     exported = tmp_path / "lost-write.svg"
@@ -82,11 +83,13 @@ def test_the_picture_matches_the_export(tmp_path: Path, generated) -> None:
 WALKTHROUGHS = runpy.run_path(str(ROOT / "docs/site/walkthroughs.py"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WALKTHROUGHS["PICTURES"])
 def test_a_picture_is_the_state_of_its_walkthrough(name: str, generated) -> None:
     generated(f"docs/images/{name}", WALKTHROUGHS["draw_picture"](name))
 
 
+@pytest.mark.slow
 def test_the_site_links_every_walkthrough_to_its_report(tmp_path: Path) -> None:
     runpy.run_path(str(ROOT / "docs/site/pages.py"))["write_pages"](tmp_path)
     page = (tmp_path / "docs/how-zab-works.md").read_text(encoding="utf-8")

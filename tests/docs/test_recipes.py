@@ -27,13 +27,18 @@ def test_every_recipe_and_variant_is_listed() -> None:
     assert listed == {name: list(shipped(name).variants) for name in RECIPES}
 
 
+@pytest.mark.slow
 def test_the_custom_recipe_example_holds(tmp_path: Path) -> None:
     (code,) = re.findall(r"```python\n(from zabcheck.model.*?)```", RECIPES_PAGE, re.DOTALL)
     (tmp_path / "first.py").write_text(code, encoding="utf-8")
     assert check(tmp_path / "first.py").verdict == "holds"
 
 
-@pytest.mark.parametrize(("scope", "violated"), [({"losses": 0, "expiries": 0}, None), ({}, "AsExpected")])
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("scope", "violated"),
+    [({"losses": 0, "expiries": 0}, None), pytest.param({}, "AsExpected", marks=pytest.mark.long)],
+)
 def test_the_counter_example_holds_only_without_faults(tmp_path: Path, scope, violated) -> None:
     (counter,) = re.findall(r"```python\n([^`]*?client.Counter.*?)```", KAZOO_PAGE, re.DOTALL)
     (tmp_path / "counter.py").write_text(counter, encoding="utf-8")
@@ -43,7 +48,10 @@ def test_the_counter_example_holds_only_without_faults(tmp_path: Path, scope, vi
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("marker", "verdict"), [("# use the printer", "violated"), ("token=", "holds")])
+@pytest.mark.parametrize(
+    ("marker", "verdict"),
+    [pytest.param("# use the printer", "violated", marks=pytest.mark.long), ("token=", "holds")],
+)
 def test_only_the_fenced_lock_is_exclusive_across_expiry(tmp_path: Path, marker: str, verdict: str) -> None:
     (code,) = (
         block for block in re.findall(r"```python\n(.*?)```", KAZOO_PAGE, re.DOTALL) if marker in block

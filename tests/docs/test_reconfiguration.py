@@ -10,12 +10,10 @@ from zabcheck.cli.main import main
 from zabcheck.model.configuration import CHANGE_KINDS
 
 
-@needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "change",
-    [pytest.param(kind, marks=() if kind == "replace" else pytest.mark.always) for kind in CHANGE_KINDS],
-)
+@pytest.mark.long_cases("replace")
+@needs_core
+@pytest.mark.parametrize("change", CHANGE_KINDS)
 def test_the_guides_command_gives_the_stated_verdict(change, capsys):
     commands = list_commands(PAGES["docs/guides/reconfiguration.md"])
     (command,) = (command for command, _ in commands if command.endswith("--change remove"))

@@ -8,6 +8,8 @@ import subprocess
 from io import BytesIO
 from pathlib import Path
 
+import pytest
+
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Claim
 from zabcheck.traces.readers.client_history import read_client_history
@@ -22,10 +24,12 @@ def test_the_example_lines_can_be_read() -> None:
     assert len(list(jsonl.read(BytesIO(events.encode()), "events"))) == len(events.splitlines())
 
 
+@pytest.mark.slow
 def test_the_published_schema_is_current(generated) -> None:
     generated("docs/event.schema.json", json.dumps(jsonl.schema(), indent=1) + "\n")
 
 
+@pytest.mark.slow
 def test_the_collection_script_copies_configuration_data_and_logs(tmp_path: Path) -> None:
     data, logs = tmp_path / "data", tmp_path / "logs"
     (data / "version-2").mkdir(parents=True)

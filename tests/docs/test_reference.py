@@ -16,6 +16,7 @@ from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
 generator = SimpleNamespace(**runpy.run_path(str(Path(__file__).parents[2] / "docs/site/reference.py")))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", generator.GENERATORS)
 def test_page_is_up_to_date(name, monkeypatch, generated):
     if name == "reference/cli.md" and sys.version_info >= (3, 12):

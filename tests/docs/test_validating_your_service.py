@@ -13,7 +13,8 @@ import pytest
 from tests.docs.test_commands import list_commands, matches_output
 from zabcheck.cli.main import main
 
-pytest_plugins = ["pytester"]
+pytestmark = pytest.mark.slow
+
 
 GUIDE = (Path(__file__).parents[2] / "docs/guides/validating-your-service.md").read_text(encoding="utf-8")
 MODEL, SERVICE, TEST = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)
@@ -44,7 +45,6 @@ def test_validation_catches_the_seeded_bug(capsys: pytest.CaptureFixture[str]) -
     assert statuses == [0, 1]
 
 
-@pytest.mark.slow
 def test_the_gate_sees_an_edit_to_an_import_of_the_model() -> None:
     Path("zabcheck.toml").write_text(GATE, encoding="utf-8")
     Path("lock_model.py").write_text(f"from lock_size import SIZE\n{MODEL.replace('<= 1', '<= SIZE')}")

@@ -32,7 +32,7 @@ def keep_only(verify, monkeypatch, part):
         monkeypatch.setattr(verify.Verification, name, lambda _: None)
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_readme_shows_the_screen(verify, capsys, rewrite):
     Path(".verify/servers").mkdir(parents=True)
     Path(".verify/servers/from-the-last-run").touch()
@@ -47,7 +47,8 @@ def test_the_readme_shows_the_screen(verify, capsys, rewrite):
     assert [Path(word).exists() for word in suggested] == [True, True]
 
 
-@pytest.mark.slow
+@pytest.mark.system
+@pytest.mark.long_except("vacuous")
 @pytest.mark.parametrize(
     ("part", "constants", "complaint"),
     [
@@ -95,6 +96,7 @@ def test_the_servers_must_match_the_model_and_lose_the_write(
     assert verify.main() == exit_status
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("options", "reason"), [("--crashs 1", "did you mean '--crashes'"), ("--max-states 10", "incomplete")]
 )

@@ -68,6 +68,7 @@ def test_the_model_is_the_tested_file() -> None:
     assert [each for each in definitions if f"\n{each}\n\n" not in f"{MODEL}\n"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
     if engine == "native" and not native_available():
@@ -87,12 +88,14 @@ def test_the_combined_examples_hold(chapter: Any, engine: str) -> None:
     assert all(coverage.fired for coverage in result.transitions.values())
 
 
+@pytest.mark.slow
 def test_the_snippets_of_the_guide_hold_when_appended_to_the_model(tmp_path: Path) -> None:
     source = "\n\n".join((MODEL, *ADDITIONS))
     (tmp_path / "extended.py").write_text(source, encoding="utf-8")
     assert main(["check", str(tmp_path / "extended.py")]) == 0
 
 
+@pytest.mark.slow
 def test_the_refinement_example_reports_the_forbidden_step(chapter: Any) -> None:
     run = check(chapter.model, None, Options(("is_atomic",), cache=False), variant="hasty").counterexample
     assert run is not None

@@ -131,6 +131,7 @@ def test_an_unexpected_exception_does_not_exit_as_reproduced(load, host):
     assert load("runner").run_script("", lambda _: 1 / 0, arguments=host.arguments) == UNDECIDED
 
 
+@pytest.mark.slow
 def test_sigterm_stops_the_servers(host):
     command = [sys.executable, FOUND / "zookeeper_returned_write.py", *host.arguments]
     with subprocess.Popen(command, env=os.environ | {"TMPDIR": str(host.temporary)}) as script:
@@ -205,7 +206,7 @@ def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load
     assert outcome.value == expected
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("lost_write-get /t -> NoNode-3")
 @pytest.mark.servers
 @pytest.mark.skipif(not is_installed(), reason="no ZooKeeper is installed")
 @pytest.mark.parametrize(
@@ -249,7 +250,7 @@ def test_a_script_reproduces_its_bug(script, evidence, count):
     assert_script_prints(script, evidence, count)
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("3.9.6")
 @pytest.mark.servers
 @pytest.mark.parametrize("build", list_tested_builds())
 def test_a_restart_loses_znodes_only_on_affected_releases(build):
@@ -258,9 +259,8 @@ def test_a_restart_loses_znodes_only_on_affected_releases(build):
     assert_script_prints(f"restart_loses_znode --jars {shlex.quote(str(jars))}", evidence, 1)
 
 
-@pytest.mark.slow
 @pytest.mark.servers
-@pytest.mark.parametrize("follows_plan", [True, False])
+@pytest.mark.parametrize("follows_plan", [pytest.param(True, marks=pytest.mark.long), False])
 def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, follows_plan):
     script, servers, listed = load("restart_loses_znode"), (1, 2, 3), []
 

@@ -62,10 +62,10 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("name", "scope"),
     [
-        ("zookeeper", {"election": "fine"}),
-        ("zookeeper", {"servers": 5}),
+        pytest.param("zookeeper", {"election": "fine"}, marks=pytest.mark.long),
+        pytest.param("zookeeper", {"servers": 5}, marks=pytest.mark.long),
         ("zab", {"servers": 5}),
-        ("lock", {}),
+        pytest.param("lock", {}, marks=pytest.mark.long),
     ],
 )
 def test_random_trace_shows_all_lanes(page: Page, name: str, scope: dict[str, object]) -> None:

@@ -163,7 +163,9 @@ def test_bookmark_can_be_added_followed_and_removed(page: Page, server: PageServ
 @pytest.mark.parametrize(
     "page_options",
     [
-        {"viewport": {"width": 1280, "height": 900}, "color_scheme": "light"},
+        pytest.param(
+            {"viewport": {"width": 1280, "height": 900}, "color_scheme": "light"}, marks=pytest.mark.long
+        ),
         {"viewport": {"width": 375, "height": 800}, "color_scheme": "dark"},
     ],
 )

@@ -112,7 +112,14 @@ def test_a_walkthrough_opens_by_name_and_can_be_left(page):
         assert not tab.is_visible("#resume")
 
 
-@pytest.mark.parametrize(("address", "leader"), [("", "3"), ("#0:", "1"), ("#0.1:", "2")])
+@pytest.mark.parametrize(
+    ("address", "leader"),
+    [
+        ("", "3"),
+        pytest.param("#0:", "1", marks=pytest.mark.long),
+        pytest.param("#0.1:", "2", marks=pytest.mark.long),
+    ],
+)
 def test_an_address_names_its_initial_state(page, address, leader):
     with serve(load_endpoints(["failover"])[0]) as server:
         tab = page.open(server.address + address)
@@ -134,6 +141,7 @@ def test_quick_repetitions_of_a_button_are_all_taken(page):
             wait_for_position(tab, f"step {count} of {count}")
 
 
+@pytest.mark.long_except("leader-dies-after-c2")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_report_of_a_walkthrough_shows_every_state_with_its_caption(page, name, tmp_path):
     script, report = SCENARIOS[name], tmp_path / "report.html"

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from tests.browser import Page
     from zabcheck.explorer.server import PageServer
 
+pytestmark = pytest.mark.slow
+
 RECORDING = str(Path(__file__).parents[1] / "data/recordings/zxid-rollover.tar.gz")
 HOSTILE = "<img src=x onerror=alert(1)>"
 
@@ -46,7 +48,6 @@ def rejected(tmp_path: Path) -> Iterator[PageServer]:
         yield server
 
 
-@pytest.mark.slow
 def test_endpoints_list_filter_and_validate_events() -> None:
     with serve(build_endpoints(RECORDING)) as server:
         _, about = call_api(server, "about")
@@ -134,7 +135,9 @@ def test_filters_events_by_track_and_text(page: Page, rejected: PageServer) -> N
     "page_options",
     [
         {"viewport": {"width": 1280, "height": 900}, "color_scheme": "dark"},
-        {"viewport": {"width": 375, "height": 800}, "color_scheme": "light"},
+        pytest.param(
+            {"viewport": {"width": 375, "height": 800}, "color_scheme": "light"}, marks=pytest.mark.long
+        ),
     ],
 )
 def test_page_is_accessible_and_fits_viewport(page: Page, rejected: PageServer) -> None:

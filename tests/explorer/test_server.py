@@ -39,6 +39,7 @@ def test_other_paths_are_not_found(server: PageServer, path: str) -> None:
     assert send(server, "GET", path)[0].status == 404
 
 
+@pytest.mark.slow
 def test_model_endpoints_respond(server: PageServer) -> None:
     status, about = call_api(server, "about")
     assert status == 200
@@ -119,6 +120,7 @@ def test_internal_error_returns_500(server: PageServer, monkeypatch: pytest.Monk
     assert call_api(server, "about") == (500, {"error": "internal error: RuntimeError: broken"})
 
 
+@pytest.mark.slow
 def test_survives_reset_connections_silently(server: PageServer, capfd: pytest.CaptureFixture[str]) -> None:
     for request in (b"", b"GET / HT", b"POST /api/about HTTP/1.1\r\nHost: x\r\n\r\n", b"\x16\x03\x01"):
         with socket.create_connection(("127.0.0.1", server.server_port)) as connection:

@@ -132,6 +132,7 @@ def test_malformed_body_error_gives_offset(kind: int, body: bytes, golden) -> No
     golden(error.value)
 
 
+@pytest.mark.slow
 @given(st.sampled_from([kind for kind, _, _ in BODIES]), st.binary(max_size=100))
 def test_arbitrary_body_is_decoded_or_rejected_in_bounded_memory(kind: int, body: bytes) -> None:
     def run() -> None:

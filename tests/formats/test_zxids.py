@@ -10,6 +10,7 @@ from zabcheck.formats.zxids import pack_zxid, parse_zxid_from_name, unpack_zxid
 from zabcheck.model.transaction import Zxid
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**64 - 1))
 def test_zxid_round_trips(bits: int) -> None:
     assert pack_zxid(unpack_zxid(bits)) == bits

@@ -16,7 +16,7 @@ from tests.fuzz.harness import fuzz
 from tests.fuzz.mutations import INTEGERS, mutate_bytes, mutate_value, positions
 from tests.fuzz.stored_searches import QUERIES, read_checkpoint, resume, resume_from_cache, run_with_tables
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 queries = st.sampled_from(list(QUERIES))
 
 

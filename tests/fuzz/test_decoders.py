@@ -23,6 +23,8 @@ from zabcheck.formats.wire.quorum_packets import QuorumDecoder
 from zabcheck.traces.readers.logs.json_layout import infer_json_layout
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, infer_layout
 
+pytestmark = pytest.mark.slow
+
 
 def collect(items):
     """Return the items, or ``None`` if the input is rejected."""

@@ -34,6 +34,7 @@ def summarize(run):
     return status, result["distinct_states"], any(note.startswith("resumed") for note in result["notes"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("query", QUERIES)
 def test_intact_files_are_used(query):
     parts = read_checkpoint(query)
@@ -61,6 +62,7 @@ JOURNAL_EDITS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("record", JOURNAL_EDITS.values(), ids=JOURNAL_EDITS)
 def test_invalid_record_is_refused_in_a_checkpoint_and_a_miss_in_the_cache(record):
     parts = read_checkpoint()
@@ -95,6 +97,7 @@ PROGRESS_EDITS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", PROGRESS_EDITS.values(), ids=PROGRESS_EDITS)
 def test_invalid_progress_is_refused_in_a_checkpoint_and_a_miss_in_the_cache(edit):
     parts = read_checkpoint()
@@ -103,6 +106,7 @@ def test_invalid_progress_is_refused_in_a_checkpoint_and_a_miss_in_the_cache(edi
     assert summarize(resume_from_cache(parts)) == (0, COMMIT_STATES, False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("header", [[1], {}, None])
 def test_invalid_header_is_refused(header):
     assert resume(read_checkpoint() | {"header": header})[0] == 2
@@ -127,11 +131,13 @@ BUCKET_EDITS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", BUCKET_EDITS.values(), ids=BUCKET_EDITS)
 def test_invalid_visited_set_is_refused(edit):
     assert resume(edit_buckets(read_checkpoint(), edit))[0] == 2
 
 
+@pytest.mark.slow
 def test_exact_key_of_unknown_rows_is_refused():
     def edit(buckets, used):
         buckets[used] = buckets[used][:8] + b"\x55" * 8
@@ -139,6 +145,7 @@ def test_exact_key_of_unknown_rows_is_refused():
     assert resume(edit_buckets(read_checkpoint("exact"), edit), "exact")[0] == 2
 
 
+@pytest.mark.slow
 def test_probing_stops_at_the_end_of_the_visited_set(tmp_path):
     def edit(buckets, _):  # few enough keys that the set does not grow
         buckets[2**15 : -8192] = [(1).to_bytes(8, "little") * 2] * (2**15 + 8192)
@@ -152,6 +159,7 @@ def test_probing_stops_at_the_end_of_the_visited_set(tmp_path):
     assert "the visited set is corrupt" in process.stderr
 
 
+@pytest.mark.slow
 def test_value_that_fails_only_during_the_search_is_a_cache_miss():
     journal = read_checkpoint()["progress"]["journal"]
     last = max(
@@ -161,6 +169,7 @@ def test_value_that_fails_only_during_the_search_is_a_cache_miss():
     assert summarize(run_with_tables((journal, 0))) == (0, COMMIT_STATES, False)
 
 
+@pytest.mark.slow
 def test_cached_result_that_breaks_symmetry_is_a_cache_miss():
     journal = read_checkpoint("symmetry")["progress"]["journal"]
     expected = summarize(run_with_tables((journal, 0), "symmetry"))
@@ -169,6 +178,7 @@ def test_cached_result_that_breaks_symmetry_is_a_cache_miss():
     assert summarize(run_with_tables((edited, 0), "symmetry"))[:2] == expected[:2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("states", [2**26, -1, "x"])
 def test_cached_state_count_has_a_limit(monkeypatch, states):
     monkeypatch.setattr(tables, "MAX_EXPECTED_STATES", 1000)
@@ -207,6 +217,7 @@ def replace_answers(value, pickled):
         replace_answers([getattr(value, field.name) for field in dataclasses.fields(value)], pickled)
 
 
+@pytest.mark.slow
 def test_stored_result_of_kazoo_code_runs_no_code(tmp_path):
     source, path, marker, result = (tmp_path / name for name in ("work.py", "search", "marker", "result"))
     source.write_text(KAZOO_CODE)

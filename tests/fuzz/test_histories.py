@@ -2,11 +2,14 @@
 
 import json
 
+import pytest
 from hypothesis import strategies as st
 
 from tests.fuzz.harness import fuzz, validate_files
 from tests.fuzz.mutations import mutate_lines
 from tests.traces.readers.test_jepsen import FORMS
+
+pytestmark = pytest.mark.slow
 
 JEPSEN_HISTORIES = [text.encode() for text in FORMS.values() if len(text) < 10_000]
 CLIENT_HISTORY = "".join(

@@ -2,6 +2,7 @@
 
 from itertools import chain, zip_longest
 
+import pytest
 from hypothesis import strategies as st
 
 from tests.fuzz.harness import bounded, fuzz
@@ -13,6 +14,7 @@ from tests.traces.readers.logs.test_scanner import add_traffic, encode
 LOGS = {(sid, release): add_traffic(sid, release, 150)[-200:] for sid in (1, 2) for release in ("3.4", "3.8")}
 
 
+@pytest.mark.slow
 @fuzz(10)
 def test_mutated_log(data):
     layout, front, release = (

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import strategies as st
 
 from tests.fuzz.harness import fuzz, write_files
@@ -19,7 +20,7 @@ from tests.traces.random_disks import (
 )
 from tests.traces.zookeeper_files import log, record, sealed
 
-pytestmark = needs_extension
+pytestmark = [pytest.mark.slow, needs_extension]
 RANDOMS = st.integers(0, 2**64).map(Random)
 
 

@@ -54,6 +54,7 @@ def test_dangerous_pickle_is_refused(data):
     assert Answer.error == ""
 
 
+@pytest.mark.slow
 def test_reader_agrees_with_pickle():
     shared = Answer(frozenset({Id("a"), (1, 2**70, -1, 70_000)}), "é\ud800")
     object.__setattr__(shared, "itself", shared)
@@ -127,6 +128,7 @@ VALUE_KINDS = (
 ATOMS = st.sampled_from([None, True, Id("a"), Empty(), Data(b"x"), Keyword(number=3), Access.READ, Access(3)])
 
 
+@pytest.mark.slow
 @given(
     st.recursive(
         ATOMS | st.integers() | st.text(max_size=3) | st.binary(max_size=3),

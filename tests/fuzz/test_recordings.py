@@ -9,12 +9,15 @@ import json
 from collections import Counter
 from dataclasses import replace
 
+import pytest
 from hypothesis import strategies as st
 
 from tests.fuzz import seeds
 from tests.fuzz.harness import fuzz, validate_files
 from tests.fuzz.mutations import mutate_bytes, mutate_lines, mutate_sequence, mutate_text, mutate_value
 from tests.traces import captures, layouts, packets
+
+pytestmark = pytest.mark.slow
 
 OPTIONS = st.sampled_from([(), ("--recipe", "lock=/"), ("--redact",), ("--verbose",)])
 

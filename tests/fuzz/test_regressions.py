@@ -38,6 +38,7 @@ def test_thread_name_with_many_inner_classes():
         assert split_line(infer_layout(line), line).class_name == CLASS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("padding", [b" (Leader)", b"-", b" ", b"a."])
 def test_long_line_in_a_layout_with_a_trailing_class(padding):
     line = b"INFO %b%b (%b)" % (MESSAGE, padding * (LONG // len(padding)), CLASS)
@@ -46,6 +47,7 @@ def test_long_line_in_a_layout_with_a_trailing_class(padding):
         assert infer_layout(KAFKA_LINE).match(line[:-1] + b"!") is None
 
 
+@pytest.mark.slow
 def test_long_collector_prefix():
     line = b"17 -" * LONG + json.dumps({"log": KAFKA_LINE.decode()}).encode()
     with bounded():
@@ -53,18 +55,21 @@ def test_long_collector_prefix():
         assert extract_origin(b"zoo1" + b"-" * LONG + b" | ") == "zoo1"
 
 
+@pytest.mark.slow
 def test_many_continuation_lines():
     with bounded():
         properties = parse_properties("key=" + "\\\\\\\n" * LONG + "end", "zoo.cfg")
     assert properties["key"].value == "\\" * LONG + "end"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("blank", [b"\n", b" "], ids=["lines", "spaces"])
 def test_invalid_gate_file_with_much_white_space(blank):
     with write_files({"gate.toml": blank * (LONG // 2) + b"\nevidnce = 1\n"}) as folder:
         assert run_command("gate", folder / "gate.toml", "--list") == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("blank", [b"\n", b"\r\n", b" "], ids=["lines", "windows lines", "spaces"])
 def test_configuration_with_much_white_space(blank):
     """Only the start of a file is searched for settings, so it takes many files to exceed the watchdog."""
@@ -77,6 +82,7 @@ def test_znode_name_with_many_hyphens():
     assert SEQUENTIAL_PATH.fullmatch("/lock/a-b--0000000001")[1] == "/lock/a-b"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("track", ["wire{}", "s{}/log", "s1/{}/log"])
 def test_track_name_with_thousands_of_digits(track):
     common = {"kind": "activated", "track": track.format("9" * 5000), "epoch": "0x1", "supporters": [1, 2]}
@@ -92,6 +98,7 @@ def test_release_with_more_digits_than_python_converts():
     assert validate_files({"s1/zookeeper.log": log}) == 3
 
 
+@pytest.mark.slow
 def test_gate_pattern_with_many_unclosed_brackets():
     table = b'[[validate]]\nrecordings = "%b"\nexpect = "conforms"\n' % (b"[" * 100_000)
     with write_files({"gate.toml": table}) as folder:

@@ -5,9 +5,13 @@ from __future__ import annotations
 import json
 from functools import cache
 
+import pytest
+
 from tests.fuzz import seeds
 from tests.fuzz.harness import fuzz, run_command, write_files
 from tests.fuzz.mutations import mutate_lines, mutate_value
+
+pytestmark = pytest.mark.slow
 
 GATE_FILE = b"""\
 [[check]]

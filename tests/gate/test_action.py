@@ -60,6 +60,7 @@ def read_pip_arguments(tmp_path):
     return (tmp_path / "installed").read_text(encoding="utf-8").splitlines()
 
 
+@pytest.mark.slow
 def test_action_matches_github_schema() -> None:
     command = [sys.executable, "-m", "check_jsonschema", "--builtin-schema", "vendor.github-actions"]
     process = subprocess.run(
@@ -103,8 +104,14 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
 @pytest.mark.parametrize(
     ("text", "status", "verdict", "annotation"),
     [
-        (FAILS, 1, "failed", "::error file=zabcheck.toml,line=1,title="),
-        (PASSES + "max-states = 2\n", 3, "undecided", "::warning file=zabcheck.toml,line=1,title="),
+        pytest.param(FAILS, 1, "failed", "::error file=zabcheck.toml,line=1,title=", marks=pytest.mark.long),
+        pytest.param(
+            PASSES + "max-states = 2\n",
+            3,
+            "undecided",
+            "::warning file=zabcheck.toml,line=1,title=",
+            marks=pytest.mark.long,
+        ),
         (
             PASSES + "severs = 2\n",
             2,
@@ -146,7 +153,14 @@ def test_inputs_are_not_expanded_by_shell(folder: Path, path: str, tmp_path: Pat
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("version", "ref"), [("9.9", "v9.9"), ("v9.9", "v9.9"), ("74528c5", "74528c5")])
+@pytest.mark.parametrize(
+    ("version", "ref"),
+    [
+        pytest.param("9.9", "v9.9", marks=pytest.mark.long),
+        ("v9.9", "v9.9"),
+        pytest.param("74528c5", "74528c5", marks=pytest.mark.long),
+    ],
+)
 def test_a_version_is_installed_from_the_actions_repository(
     folder, path, tmp_path, monkeypatch, version, ref
 ):
@@ -161,6 +175,7 @@ def test_a_version_is_installed_from_the_actions_repository(
     ]
 
 
+@pytest.mark.slow
 def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path, golden):
     job = run(folder, path, repository="", version="9.9")
     assert job.status == 2
@@ -169,6 +184,7 @@ def test_a_local_action_installs_only_its_own_version(folder, path, tmp_path, go
     assert read_pip_arguments(tmp_path) == ["install", "--only-binary=z3-solver", str(ROOT)]
 
 
+@pytest.mark.slow
 def test_each_line_of_the_dependency_inputs_is_one_argument(folder, path, tmp_path):
     job = run(
         folder,

@@ -36,6 +36,7 @@ def expand(tmp_path):
     return run
 
 
+@pytest.mark.slow
 def test_each_bug_is_a_check_with_its_own_expectation(expand):
     text = f'{TABLE}bug = [4643, "ZOOKEEPER-4646"]\n{ABSENT}{TABLE}bug = "1549"\nexpect = "reproduced"\n'
     assert VALIDATOR.is_valid(tomllib.loads(text))

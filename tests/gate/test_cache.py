@@ -10,6 +10,8 @@ import pytest
 
 from zabcheck.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 MODEL = """
 import json, os, pathlib
 from dataclasses import dataclass
@@ -120,13 +122,19 @@ def check_edit(name, monkeypatch, capsys):
     edit(0, monkeypatch)
 
 
-@pytest.mark.parametrize("name", ["linked folder", "dynamic config", "parent package"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        pytest.param("linked folder", marks=pytest.mark.long),
+        pytest.param("dynamic config", marks=pytest.mark.long),
+        "parent package",
+    ],
+)
 def test_breaking_a_dependency_fails_the_gate(monkeypatch, capsys, name):
     check_edit(name, monkeypatch, capsys)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("seed", "count"), [(0, 1), (1, len(EDITS))])
+@pytest.mark.parametrize(("seed", "count"), [(0, 1), pytest.param(1, len(EDITS), marks=pytest.mark.long)])
 def test_random_edits_agree_with_no_cache(monkeypatch, capsys, seed, count):
     for name in random.Random(seed).sample(sorted(EDITS), count):
         check_edit(name, monkeypatch, capsys)

@@ -15,6 +15,8 @@ from zabcheck.cli.main import main
 from zabcheck.model_loader import load_model
 from zabcheck.testing.recording_fixture import RecordingFixture
 
+pytestmark = pytest.mark.slow
+
 DUEL = """\
 from dataclasses import dataclass
 from zabcheck.checker import Model, require_bound
@@ -74,7 +76,6 @@ def list_sarif_warnings():
     return [(each["ruleId"], each["message"]["text"]) for each in results if each["level"] == "warning"]
 
 
-@pytest.mark.slow
 def test_fail_on_vacuous_applies_to_walks(capsys):
     selections = '"positive"', '"decides"', '["positive", "decision"]', '"agreement"'
     tables = WALKS.format(", ".join(selections))
@@ -103,7 +104,6 @@ def test_a_pass_names_an_unchecked_property(capsys, zabcheck, request):
     assert "audited" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_the_warning_that_no_release_has_the_fixes_is_kept_and_cached(capsys):
     table = '[[check]]\nmodel = "failover"\nelection = "coarse"\nexpect = "holds"\n'
     expected = list(map(str, zabcheck.check("failover", {"election": "coarse"}).caveats))
@@ -114,7 +114,6 @@ def test_the_warning_that_no_release_has_the_fixes_is_kept_and_cached(capsys):
         assert (rule, "no release has all these fixes" in message) == ("warning", True)
 
 
-@pytest.mark.slow
 def test_the_warning_of_a_harmful_start_is_kept_and_cached(capsys, request):
     folder = write_ensemble(Path("risky"), [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)])
     shutil.rmtree(folder / "s2/version-2")
@@ -174,7 +173,6 @@ def test_selecting_a_property_does_not_move_a_schedule_or_a_walk_to_other_bounds
     assert main(search.split()[1:]) == 1
 
 
-@pytest.mark.slow
 def test_a_selected_property_that_is_not_checked_does_not_pass(capsys):
     Path("widened.py").write_text(WIDENED)
     table = '[[check]]\nmodel = "widened.py"\nvariant = "lean"\nnodes = 3\nexpect = "holds"\n'
@@ -213,7 +211,6 @@ def test_a_sweep_shows_the_caveats_of_its_passes(capsys):
     assert "Not checked: audited (needs --audit 1)" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_the_doubts_of_a_restart_and_the_vacuous_properties_of_a_composition_are_caveats():
     restart = zabcheck.check("restart", {"recording": "lost-volume"})
     assert "Undecided: server 3 cannot start" in str(restart.caveats[0])
@@ -224,7 +221,6 @@ def test_the_doubts_of_a_restart_and_the_vacuous_properties_of_a_composition_are
     assert [name for name in vacuous if composed.labels[name] not in named] == []
 
 
-@pytest.mark.slow
 def test_walks_in_which_no_client_takes_the_lock_fail_on_vacuous(capsys):
     Path("client.py").write_text(
         "from zabcheck.testing import exclusive\n"

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from tests.browser import Page
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 HASTY = '[[check]]\nmodel = "{}"\nvariant = "hasty"\nexpect = "{}"\n'
 TINY = 'model = "zab"\nservers = 2\ntimeouts = 0\ntransactions = 1\nepochs = 1\nrestarts = 0\n'
@@ -42,7 +44,6 @@ def list_names(folder: Path) -> set[str]:
     return {path.name for path in folder.iterdir()}
 
 
-@pytest.mark.slow
 def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixture[str], golden) -> None:
     text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "holds"\n'
     text += f'[[check]]\n{TINY}expect = "violated by P1s"\n'
@@ -78,7 +79,6 @@ def test_text_that_looks_like_a_report_stays_text() -> None:
     assert details.count("cd ci && ") == 1
 
 
-@pytest.mark.slow
 def test_file_name_cannot_inject_workflow_commands(capsys: pytest.CaptureFixture[str]) -> None:
     shutil.copy(Path("ci", MODEL), "ci/a\n::error::b.py")
     assert run_gate(HASTY.format("a\\n::error::b.py", "holds"))[0] == 1
@@ -86,7 +86,6 @@ def test_file_name_cannot_inject_workflow_commands(capsys: pytest.CaptureFixture
     assert not [line for line in capsys.readouterr().out.splitlines() if line.lstrip().startswith("::")]
 
 
-@pytest.mark.slow
 def test_next_run_replaces_or_removes_evidence(capsys: pytest.CaptureFixture[str]) -> None:
     cached = HASTY.format("two-phase-commit", "holds")
     run_gate(cached)
@@ -107,7 +106,6 @@ def test_next_run_replaces_or_removes_evidence(capsys: pytest.CaptureFixture[str
     capsys.readouterr()
 
 
-@pytest.mark.slow
 def test_evidence_directory_comes_from_file_or_option(capsys: pytest.CaptureFixture[str], golden) -> None:
     text = f'evidence = "out/of"\n{HASTY.format(MODEL, "holds")}'
     assert run_gate(text)[1][0]["evidence"].startswith("ci/out/of/1-")
@@ -120,7 +118,6 @@ def test_evidence_directory_comes_from_file_or_option(capsys: pytest.CaptureFixt
     assert Path("ci/out/of/precious").exists()
 
 
-@pytest.mark.slow
 def test_rejected_recording_exports_its_events(capsys: pytest.CaptureFixture[str]) -> None:
     """The exported events violate the same properties as the original recording."""
     shutil.copy(ROOT / "src/zabcheck/recordings/lost-write.zip", "ci")
@@ -137,7 +134,9 @@ def test_rejected_recording_exports_its_events(capsys: pytest.CaptureFixture[str
     capsys.readouterr()
 
 
-@pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
+@pytest.mark.parametrize(
+    ("scheme", "width"), [("light", 1280), pytest.param("dark", 375, marks=pytest.mark.long)]
+)
 def test_index_page_is_accessible_and_links_to_checks(
     page: Page, tmp_path: Path, scheme: Any, width: int
 ) -> None:

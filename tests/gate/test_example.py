@@ -72,6 +72,7 @@ def test_the_new_gate_finds_a_lost_update(capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("init")
 @pytest.mark.parametrize("file", ["zabcheck.toml", ROOT / "docs/example-gate.toml"], ids=["init", "manual"])
 def test_examples_pass(file):
     assert main(["gate", "--init"]) == 0

@@ -40,7 +40,8 @@ def list_statuses(document: dict[str, Any]) -> list[str]:
     return [check["status"] for check in document["cells"]]
 
 
-# Each check is a process, so the quick case has only the expectations that no other quick test meets.
+# Each check is a process, so the small case has only the expectations that no other test in CI meets.
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "tables",
     [
@@ -59,7 +60,7 @@ def list_statuses(document: dict[str, Any]) -> list[str]:
                 f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"',
             ],
             id="zookeeper",
-            marks=pytest.mark.slow,
+            marks=pytest.mark.long,
         ),
     ],
 )
@@ -68,12 +69,15 @@ def test_passes_when_every_check_meets_its_expectation(tmp_path: Path, tables: l
     assert (status, document["verdict"], list_statuses(document)) == (0, "passed", ["passed"] * len(tables))
 
 
+@pytest.mark.slow
 def test_fails_when_expected_violation_is_not_found(tmp_path: Path) -> None:
     status, document = run_gate(tmp_path, f'[[check]]\n{TINY}expect = "violated by P1s"\n')
     assert (status, list_statuses(document)) == (1, ["failed"])
     assert document["cells"][0]["reason"] == "P1s holds"
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("default")
 @pytest.mark.parametrize(
     ("setting", "statuses"),
     [("", ["passed", "passed"]), ("fail-on-vacuous = true\n", ["failed", "passed"])],
@@ -90,6 +94,7 @@ def test_vacuous_pass_fails_only_with_the_setting(tmp_path, setting, statuses):
         assert [check["vacuous"] for check in document["cells"]] == [["P1s"], []]
 
 
+@pytest.mark.slow
 def test_inconclusive_check_never_passes(tmp_path: Path) -> None:
     for expected in ("holds", "violated by consistent"):
         status, document = run_gate(tmp_path, f'[[check]]\n{SMALL}max-states = 2\nexpect = "{expected}"\n')
@@ -192,6 +197,7 @@ def test_data_loss_fails_with_and_without_cache(tmp_path: Path) -> None:
         assert (status, list_statuses(document)) == (1, ["failed"])
 
 
+@pytest.mark.slow
 def test_paths_are_relative_to_the_file(tmp_path: Path) -> None:
     ensemble = "dataDir=d\nserver.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n"
     (tmp_path / "zoo.cfg").write_text(ensemble, encoding="utf-8")
@@ -200,6 +206,7 @@ def test_paths_are_relative_to_the_file(tmp_path: Path) -> None:
     assert (status, document["cells"][0]["reason"]) == (3, str(StopReason(StopCause.TIME_LIMIT, 0.001)))
 
 
+@pytest.mark.slow
 def test_worker_count_is_not_part_of_cache_key(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], golden
 ) -> None:
@@ -240,9 +247,8 @@ EVERY_STATUS = (
 )
 
 
-@pytest.mark.parametrize(
-    "options", [(), pytest.param(("--verbose",), marks=pytest.mark.slow)], ids=["summary", "verbose"]
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [(), ("--verbose",)], ids=["summary", "verbose"])
 def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkeypatch, golden, options):
     """CI services merge both streams into one pipe."""
     (tmp_path / "zabcheck.toml").write_text(EVERY_STATUS, encoding="utf-8")
@@ -268,6 +274,7 @@ def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkey
     golden(log)
 
 
+@pytest.mark.slow
 def test_failure_is_explained_and_reproduced_from_the_working_directory(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "40")

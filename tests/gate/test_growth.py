@@ -10,6 +10,8 @@ from zabcheck.cli.main import main
 from zabcheck.gate.runner import NOT_RUN, GateRunner
 from zabcheck.reports.commands.gate import GateResult
 
+pytestmark = pytest.mark.slow
+
 SIZE = 12
 OUTPUTS = ["--github", *(f"--{name}=report.{name}" for name in ("json", "junit", "sarif", "markdown"))]
 FAILED = GateResult(

@@ -40,6 +40,7 @@ def run_gate(recording, expect, *options):
     return status, cell, ET.parse("gate.xml").getroot()  # noqa: S314 - written just now
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("project")
 def test_logs_alone_are_healthy_with_unchecked_guarantees_and_do_not_hold(capsys):
     for is_cached in (False, True):
@@ -67,6 +68,7 @@ def test_logs_alone_are_healthy_with_unchecked_guarantees_and_do_not_hold(capsys
     assert BOTH in junit.find("testsuite/testcase/error").get("message")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("project")
 def test_failover_with_logs_and_disks_holds(capsys):
     status, cell, junit = run_gate(ROOT / "tests/data/recordings/trunc-then-snap.tar.gz", "holds")
@@ -104,6 +106,7 @@ def test_only_holds_requires_the_guarantees(status, properties, unchecked, statu
     assert [each.property.name for each in Outcome.open_guarantees.fget(outcome)] == unchecked
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("project")
 def test_suspected_divergence_does_not_conform():
     log = (logs := serving(ONE + 1))[1]

@@ -17,6 +17,8 @@ import pytest
 from tests.testing.test_copy_warning import SOURCE as COPYING_MODEL
 from zabcheck.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 HISTORY = Path(__file__).parents[1] / "compatibility/inputs/history.edn"
 COUNTER = """\
 from dataclasses import dataclass
@@ -108,7 +110,7 @@ def run_gate(checkout, text, *options, directory="."):
     return run(checkout / directory, "gate", path, *options)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("all")
 @pytest.mark.parametrize("stride", [5, 1], ids=["model, table and recording", "all"])
 def test_every_report_points_at_the_model_or_recording(checkout, stride):
     tables = dict(list(TABLES.items())[::stride])

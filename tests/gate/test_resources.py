@@ -160,10 +160,10 @@ def test_pool_is_never_oversubscribed() -> None:
 @pytest.mark.parametrize(
     ("own", "options"),
     [
-        ("workers = 2", ()),
+        pytest.param("workers = 2", (), marks=pytest.mark.long),
         ("workers = 64", ()),
-        ('max-memory = "300M"', ("--max-memory", "400M")),
-        ("", ("--max-memory", "200M")),
+        pytest.param('max-memory = "300M"', ("--max-memory", "400M"), marks=pytest.mark.long),
+        pytest.param("", ("--max-memory", "200M"), marks=pytest.mark.long),
     ],
 )
 def test_checks_that_need_more_than_half_run_one_after_another(
@@ -180,6 +180,7 @@ def test_checks_that_need_more_than_half_run_one_after_another(
     assert concurrency == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_two_checks_run_concurrently(tmp_path: Path) -> None:
     (tmp_path / "together.py").write_text(HEADER + TOGETHER, encoding="utf-8")
     text = '[[check]]\nmodel = "together.py"\nmost = [3, 4]\nexpect = "holds"\n'

@@ -43,6 +43,7 @@ def get_gate_error(tmp_path: Path, text: str) -> str:
     return ""
 
 
+@pytest.mark.slow
 def test_published_schema_is_up_to_date(capsys: pytest.CaptureFixture[str], generated) -> None:
     assert main(["gate", "--schema"]) == 0
     printed = capsys.readouterr().out
@@ -50,6 +51,7 @@ def test_published_schema_is_up_to_date(capsys: pytest.CaptureFixture[str], gene
     generated(PUBLISHED_SCHEMA, printed)
 
 
+@pytest.mark.slow
 def test_schema_is_valid_draft_7() -> None:
     Draft7Validator.check_schema(build_gate_schema())
 

@@ -61,6 +61,7 @@ def list_checks(text: str) -> list[tuple[str, str]]:
     return [(check.title, str(check.expected)) for check in checks]
 
 
+@pytest.mark.slow
 def test_finished_walks_pass_and_are_cached_by_seed_and_count(capsys: pytest.CaptureFixture[str]) -> None:
     status, (first,) = run_gate(f"{SMALL}walks = 20\nseed = 7\n")
     assert (status, first["expected"], first["reason"]) == (0, "no violation", "no violation in 20 walks")
@@ -71,6 +72,7 @@ def test_finished_walks_pass_and_are_cached_by_seed_and_count(capsys: pytest.Cap
     assert [line.endswith("(cached)") for line in lines] == [True, False, False]
 
 
+@pytest.mark.slow
 def test_a_failure_has_working_commands_and_evidence(capsys: pytest.CaptureFixture[str]) -> None:
     for is_cached in (False, True):
         status, (cell,) = run_gate(f'{SMALL}variant = "hasty"\nwalks = 500\n', "--junit", "gate.xml")
@@ -100,9 +102,15 @@ def test_an_expected_violation_must_be_found() -> None:
 @pytest.mark.parametrize(
     ("lines", "reason"),
     [
-        ("walks = 1_000_000_000\nmax-seconds = 0.3", "time limit"),
-        ('walks = 1_000_000_000\nmax-seconds = 0.3\nexpect = "violated by consistent"', "time limit"),
-        ('walks = 5\nproperty = "all_committed"', "no safety or liveness property"),
+        pytest.param("walks = 1_000_000_000\nmax-seconds = 0.3", "time limit", marks=pytest.mark.long),
+        pytest.param(
+            'walks = 1_000_000_000\nmax-seconds = 0.3\nexpect = "violated by consistent"',
+            "time limit",
+            marks=pytest.mark.long,
+        ),
+        pytest.param(
+            'walks = 5\nproperty = "all_committed"', "no safety or liveness property", marks=pytest.mark.long
+        ),
         ("walks = 5\nlength = 1", "took no step"),
     ],
 )
@@ -160,6 +168,7 @@ def test_no_option_of_zookeeper_is_taken_for_a_misspelling_of_an_optional_key() 
         list_checks("[[simulate]]\nwalks = 5\n" + "".join(f"{key} = []\n" for key in keys))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "message", "hint"),
     [

@@ -50,6 +50,7 @@ async def collect_drops(servers, port, data, *, idle_connections=0, awaited_line
     return drops
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data", "idle_connections", "reason"),
     [

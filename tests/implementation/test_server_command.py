@@ -20,6 +20,7 @@ from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_signal_stops_server(tmp_path: Path, number: signal.Signals, golden) -> None:
     server = ServerProcess(tmp_path).start()
@@ -215,6 +216,7 @@ def test_parses_snapshot_size_factor(tmp_path: Path, text: str, factor: float) -
     assert read_configuration(path).snapshot_size_factor == factor
 
 
+@pytest.mark.slow
 def test_command_outside_whitelist_is_refused(tmp_path: Path) -> None:
     server = ServerProcess(tmp_path, **{"4lw.commands.whitelist": "ruok"}).start()
     with server.client() as client:

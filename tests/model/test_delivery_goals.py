@@ -21,6 +21,7 @@ def test_each_invariant_on_delivery_has_a_coverage_goal(name):
     assert [each for each in names if not model.find_coverage_goal(each)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "scope", "vacuous"),
     [
@@ -44,12 +45,14 @@ def test_the_bounds_decide_which_invariants_are_vacuous(name, scope, vacuous):
     assert {each for each in names if outcomes[each].vacuous} == vacuous & names
 
 
+@pytest.mark.slow
 def test_a_selected_invariant_without_a_write_is_named_in_the_first_line():
     result = native(shipped("failover"), SMALL | {"transactions": 0}, properties=("Agreement",))
     assert result.vacuous == ("Agreement",)
     assert result.properties["Agreement"].coverage_goal.unmet == {"transactions": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("invariant", "revision", "transactions"),
     [("Agreement", 2, 1), ("TotalOrder", 2, 2), ("TotalOrder", 1, 1)],

@@ -35,6 +35,8 @@ ENGINES = [
 VARIANTS = [(name, variant) for name in EXAMPLES for variant in shipped(name).variants]
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("paxos-native", "paxos-commit-native")
 @pytest.mark.parametrize(("name", "engine"), ENGINES)
 def test_state_count_matches_the_published_count(name: str, engine: str) -> None:
     if engine == "native" and not native_available():
@@ -45,15 +47,16 @@ def test_state_count_matches_the_published_count(name: str, engine: str) -> None
     assert all(coverage.fired for coverage in result.transitions.values())
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("paxos-commit-119992")
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
-@pytest.mark.parametrize(
-    ("name", "orbits"), [*ORBITS.items(), pytest.param("paxos-commit", 119_992, marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("name", "orbits"), [*ORBITS.items(), ("paxos-commit", 119_992)])
 def test_symmetry_reduction_represents_every_state(name: str, orbits: int) -> None:
     result = check(shipped(name), options=Options(cache=False, symmetry=True), engine="native")
     assert (result.distinct_states, result.symmetric_states) == (orbits, PUBLISHED[name])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "variant"), VARIANTS)
 def test_a_variant_violates_each_declared_property(name: str, variant: str) -> None:
     model = shipped(name)

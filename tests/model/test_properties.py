@@ -72,6 +72,7 @@ def test_former_recording_names_map_to_current_properties() -> None:
     assert not RECORDING_GLOSSARY.former.keys() & names
 
 
+@pytest.mark.slow
 def test_former_name_works_in_options_results_and_stepper() -> None:
     zab = models()["zab"]
     result = check(zab, {"servers": 2, "timeouts": 0, "epochs": 1}, Options(properties=("EpochOrder",)))

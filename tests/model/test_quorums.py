@@ -38,6 +38,7 @@ def hierarchies(draw: st.DrawFn, least_weight: int = 0) -> Hierarchical:
     return Hierarchical(voters, groups, weights)
 
 
+@pytest.mark.slow
 @given(hierarchies(least_weight=-3), st.data())
 def test_hierarchical_quorums_match_java(quorums: Hierarchical, data: st.DataObject) -> None:
     sids = data.draw(st.sets(st.sampled_from(sorted(quorums.voters))))

@@ -51,6 +51,7 @@ def check_watch(label, text, value):
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_random_walks_show_each_value_in_its_own_notation(case):
     model = shipped(case.split()[0])

@@ -56,8 +56,34 @@ def test_each_variant_is_either_caught_or_harmless_or_a_switch() -> None:
     assert harmless == [(name, variant) for name in ("zookeeper", *PRESETS) for _, variant in HARMLESS]
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "peterson-impolite",
+    "two-phase-commit-hasty",
+    "paxos-forgetful",
+    "raft-gullible",
+    "zab-half-is-a-quorum",
+    "zab-epoch-reused",
+    "zab-promise-forgotten",
+    "zab-promise-unrecorded",
+    "zab-epoch-falls",
+    "zab-value-mangled",
+    "zab-never-committed",
+    "zab-messages-survive",
+    "zab-restart-loses-accepted-epoch",
+    "zab-restart-loses-current-epoch",
+    "zab-restart-loses-log",
+    "zookeeper-ZOOKEEPER-1783",
+    "zookeeper-new-quorum-alone",
+    "zookeeper-changes-overlap",
+    "zookeeper-change-without-quorum",
+    "zookeeper-zxid-without-epoch",
+    "zookeeper-accepted-epoch-forgotten",
+    "zookeeper-acknowledged-before-logged",
+    "zookeeper-uptodate-before-quorum",
+    "zookeeper-value-mangled",
+)
+@needs_core
 @pytest.mark.parametrize(("name", "variant"), HARMFUL)
 def test_variant_is_caught_without_options(name: str, variant: str) -> None:
     result = check(name, variant=variant)
@@ -65,8 +91,8 @@ def test_variant_is_caught_without_options(name: str, variant: str) -> None:
     assert result.counterexample is not None
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 @pytest.mark.parametrize(("name", "variant"), HARMLESS)
 def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str, golden) -> None:
     result = check(name, variant=variant)
@@ -76,10 +102,12 @@ def test_harmless_variant_holds_and_gives_the_reason(name: str, variant: str, go
     golden(remark.replace(reason, "<reason>"))
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 @pytest.mark.parametrize(("name", "variant"), HARMLESS)
-@pytest.mark.parametrize("lowered", ["--crashes 0", ""], ids=["no crash", "all faults"])
+@pytest.mark.parametrize(
+    "lowered", ["--crashes 0", pytest.param("", marks=pytest.mark.long)], ids=["no crash", "all faults"]
+)
 def test_harmless_variant_is_safe_within_the_bounds_that_it_states(name, variant, lowered):
     bounds = shipped(name).variants[variant].harmless.partition("was checked with ")[2]
     assert "--crashes 2 --timeouts 1" in bounds
@@ -88,8 +116,23 @@ def test_harmless_variant_is_safe_within_the_bounds_that_it_states(name, variant
     )
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "promise-unrecorded-Leadership1",
+    "promise-unrecorded-Leadership2",
+    "restart-loses-current-epoch-EpochsMonotone",
+    "restart-loses-current-epoch-EpochFiles",
+    "promise-unrecorded-LaterEpochDelivers",
+    "promise-unrecorded-RedundantProposal",
+    "promise-unrecorded-OldLeaderCommits",
+    "promise-unrecorded-TwoEpochsEstablished",
+    "restart-loses-log-CommittedLogKept",
+    "value-mangled-Integrity",
+    "value-mangled-PublishedIntegrity",
+    "messages-survive-MessageLegal",
+    "messages-survive-StateConsistent",
+)
+@needs_core
 @pytest.mark.parametrize(("variant", "name"), ZAB_PAIRS)
 def test_zab_variant_violates_the_selected_property_without_bounds(variant: str, name: str) -> None:
     result = check("zab", options=Options(properties=(name,)), variant=variant)
@@ -97,12 +140,14 @@ def test_zab_variant_violates_the_selected_property_without_bounds(variant: str,
     assert result.properties[name].verdict in ("violated", "unreached")
 
 
+@pytest.mark.slow
 def test_passing_check_names_the_bounds_that_catch_the_variant(golden) -> None:
     result = check("zab", {"servers": 2, "timeouts": 0, "restarts": 0}, variant="restart-loses-log")
     assert result.verdict == "holds"
     golden("\n".join(result.remarks))
 
 
+@pytest.mark.slow
 def test_passing_check_names_the_properties_that_catch_the_variant(golden) -> None:
     result = check("two-phase-commit", options=Options(properties=("all_committed",)), variant="hasty")
     assert result.verdict == "holds"

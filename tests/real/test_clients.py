@@ -120,11 +120,10 @@ def make_param(client: str) -> object:
     """Skip a missing client before the ensembles start, because unused servers leave no recording to validate."""
     reason = f"there is no {INSTALL_MARKERS[client]}; docs/development/testing.md says how to install it"
     skip = pytest.mark.skipif(not INSTALL_MARKERS[client].exists(), reason=reason)
-    # A missing client costs nothing, so CI would select only those.
-    marks = {"C": [pytest.mark.always], "Spark": [pytest.mark.slow]}.get(client, [])
-    return pytest.param(client, marks=[skip, *marks])
+    return pytest.param(client, marks=skip)
 
 
+@pytest.mark.long_cases("zkCli", "Curator", "Spark")
 @pytest.mark.parametrize("client", [make_param(client) for client in INSTALL_MARKERS])
 def test_client_output_matches_apache_zookeeper(
     client: str, ensembles: list[MixedEnsemble], tmp_path: Path

@@ -25,7 +25,6 @@ SIDS = (1, 2, 3)
 
 pytestmark = [
     pytest.mark.servers,
-    pytest.mark.always,
     pytest.mark.skipif(not SSHD.exists(), reason="sshd is not installed: apt-get install openssh-server"),
     pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed: apt-get install zookeeper"),
 ]

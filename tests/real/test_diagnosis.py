@@ -232,6 +232,7 @@ def load_truths(folder: Path) -> dict[str, str]:
     return {path.name: derive_status(find_faults(load_observation(path))) for path in folder.iterdir()}
 
 
+@pytest.mark.long_cases("large")
 @pytest.mark.servers
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.usefixtures("installed_release")
@@ -251,7 +252,6 @@ def test_sample_meets_targets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, o
 
 
 @pytest.mark.servers
-@pytest.mark.always  # has no small case, since the partition must outlast the timeouts and several elections
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.usefixtures("installed_release")
 def test_names_a_partition_during_and_after_it(tmp_path: Path) -> None:

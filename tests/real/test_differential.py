@@ -34,6 +34,7 @@ def test_every_program_has_an_expected_answer() -> None:
     assert {file.stem for file in PROGRAMS.glob("*.py")} == {*CASES, *LIBRARIES}
 
 
+@pytest.mark.long_except("two_threads")
 @needs_server
 @pytest.mark.servers
 @pytest.mark.parametrize(
@@ -48,6 +49,7 @@ def test_checker_finds_the_violation_that_the_server_shows(hosts: str, tmp_path:
     assert (comparison.refusal, comparison.missed) == ("", set())
 
 
+@pytest.mark.long_except("8")
 @needs_server
 @pytest.mark.servers
 @pytest.mark.parametrize("seed", [1, 0, 8, 2])

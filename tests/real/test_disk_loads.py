@@ -66,6 +66,7 @@ def multis(recorded, tmp_path):  # noqa: F811
     return tmp_path / "r"
 
 
+@pytest.mark.long_except("before-rollback-1-Debian-faulty, as predicted")
 @pytest.mark.parametrize(
     ("name", "sid", "build", "outcome"),
     [
@@ -114,8 +115,8 @@ def test_the_build_loads_compressed_files(tmp_path):
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
-        ("", "above jute.maxbuffer"),
-        ("-Xmx12m -Djute.maxbuffer=20000000", "out of memory"),
+        pytest.param("", "above jute.maxbuffer", marks=pytest.mark.long),
+        pytest.param("-Xmx12m -Djute.maxbuffer=20000000", "out of memory", marks=pytest.mark.long),
         ("-Xwrong", "-Xwrong"),
     ],
 )

@@ -89,6 +89,7 @@ def run_workload(client: KazooClient, name: str, hosts: str) -> None:
     other.close()
 
 
+@pytest.mark.long_cases("kill")
 @pytest.mark.parametrize(
     "stop_signals", [*permutations([signal.SIGTERM, signal.SIGKILL])], ids=["stop", "kill"]
 )

@@ -22,7 +22,7 @@ pytestmark = [
 ]
 
 
-@pytest.mark.parametrize("real", [{3}, {1, 2}], ids=str)
+@pytest.mark.parametrize("real", [{3}, pytest.param({1, 2}, marks=pytest.mark.long)], ids=str)
 def test_isolated_leader_is_replaced_and_rejoins(tmp_path: Path, real: set[int]) -> None:
     layout = EnsembleLayout(tmp_path, client_port=free_ports(3)[0], sync_limit=6)
     with run_mixed_ensemble(layout, dict.fromkeys(real, "installed")) as ensemble:

@@ -10,21 +10,24 @@ from tests.real.loader.interleavings import LARGE_SCOPES, SMALL_SCOPES, score_in
 from tests.real.loader.oracle import Score, get_rule_release
 from tests.real.loader.servers import Setup
 
-pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
+pytestmark = pytest.mark.filterwarnings("ignore")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "scopes", "faults"),
     [
+        pytest.param("3.9.6", SMALL_SCOPES, {"failed_at", "unlisted", "unreadable"}, id="small"),
         pytest.param(
-            "3.9.6",
-            SMALL_SCOPES,
-            {"failed_at", "unlisted", "unreadable"},
-            id="small",
-            marks=pytest.mark.always,
+            "3.9.6", LARGE_SCOPES, {"failed_at", "unlisted", "unreadable"}, id="large", marks=pytest.mark.long
         ),
-        pytest.param("3.9.6", LARGE_SCOPES, {"failed_at", "unlisted", "unreadable"}, id="large"),
-        pytest.param(DEBIAN, ["drawn 0 3000"], {"failed_at", "unreadable", "wrong_acl"}, id="Debian"),
+        pytest.param(
+            DEBIAN,
+            ["drawn 0 3000"],
+            {"failed_at", "unreadable", "wrong_acl"},
+            id="Debian",
+            marks=pytest.mark.long,
+        ),
     ],
 )
 def test_rule_names_the_znodes_that_the_real_classes_load_wrongly(release, scopes, faults):
@@ -35,7 +38,7 @@ def test_rule_names_the_znodes_that_the_real_classes_load_wrongly(release, scope
 
 
 @pytest.mark.servers
-@pytest.mark.parametrize("seed", [0, 2])
+@pytest.mark.parametrize("seed", [0, pytest.param(2, marks=pytest.mark.long)])
 def test_busy_servers_restart_as_predicted(seed, tmp_path):
     setup, score = Setup(3 if seed % 2 else 1, "", has_log_dir=seed > 2, snap_count=300, ballast=60), Score()
     jars = require_build("3.9.6")

@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.servers,
-    pytest.mark.slow,
     pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed"),
 ]
 SYNC_INPUTS = re.compile(
@@ -51,6 +50,7 @@ def are_snapshots_complete(home):
     return all(path.read_bytes().endswith(b"\0\0\0\1/") for path in home.glob("data/version-2/snapshot.*"))
 
 
+@pytest.mark.long_cases("near the size limit")
 @pytest.mark.parametrize(
     ("large_znodes", "missed_writes"),
     [(3, (600, 600)), (0, (1500, 600, 2000, 1300, 800, 1000, 1000, 1300, 1300))],

@@ -34,7 +34,11 @@ def run_three_servers(folder: Path, ours: set[int]) -> AbstractContextManager[Mi
     return run_mixed_ensemble(layout, {sid: OURS if sid in ours else "installed" for sid in layout.sids})
 
 
-@pytest.mark.parametrize("ours", [{2}, {3}, {1, 3}], ids=str)
+@pytest.mark.parametrize(
+    "ours",
+    [{2}, pytest.param({3}, marks=pytest.mark.long), pytest.param({1, 3}, marks=pytest.mark.long)],
+    ids=str,
+)
 def test_mixed_ensemble_survives_leader_failures(tmp_path: Path, ours: set[int]) -> None:
     with run_three_servers(tmp_path, ours) as ensemble, closing(Writer(ensemble.hosts)) as writer:
         leaders = []
@@ -51,7 +55,7 @@ def test_mixed_ensemble_survives_leader_failures(tmp_path: Path, ours: set[int])
         )
 
 
-@pytest.mark.parametrize("ours", [{3}, {1, 2}], ids=str)
+@pytest.mark.parametrize("ours", [{3}, pytest.param({1, 2}, marks=pytest.mark.long)], ids=str)
 def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path, ours: set[int]) -> None:
     with run_three_servers(tmp_path, ours) as ensemble:
         force_leader(ensemble, 3)
@@ -79,6 +83,7 @@ def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path, ours: set[
             assert list_children(ensemble.layout.port(sid)) == set(writer.acknowledged)
 
 
+@pytest.mark.long_except("leads")
 @pytest.mark.parametrize("ours", [{3}, {1}], ids=["leads", "follows"])
 def test_lagging_server_is_synced_from_disk(tmp_path: Path, ours: set[int]) -> None:
     """Server 1 misses 3,000 writes and then follows server 3, which runs the other implementation."""
@@ -98,7 +103,9 @@ def test_lagging_server_is_synced_from_disk(tmp_path: Path, ours: set[int]) -> N
             assert has_logged(tmp_path / "s1", b"Getting a diff from the leader", b'"mode":"diff"')
 
 
-@pytest.mark.parametrize(("first", "second"), [(OURS, "installed"), ("installed", OURS)])
+@pytest.mark.parametrize(
+    ("first", "second"), [pytest.param(OURS, "installed", marks=pytest.mark.long), ("installed", OURS)]
+)
 def test_server_alternating_implementations_conforms(tmp_path: Path, first: str, second: str) -> None:
     """Its directory then has both a trace and a log, which cover different periods."""
     ours = {2} if first == OURS else set()

@@ -37,6 +37,7 @@ def test_plans_depend_only_on_the_seed() -> None:
     assert len({draw_plan(seed).actions for seed in range(60)}) == 60
 
 
+@pytest.mark.slow
 def test_every_planned_action_is_possible() -> None:
     for plan in map(draw_plan, range(300)):
         running, configured = set(), set(range(1, plan.size + 1))

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
+@pytest.mark.long_except("follows-3.9.6")
 @pytest.mark.parametrize("build", list_tested_builds())
 @pytest.mark.parametrize(("we_lead", "seeds"), [(True, (0, 1)), (False, (2, 3))], ids=["leads", "follows"])
 def test_pipelined_responses_match_sequential_apache_responses(

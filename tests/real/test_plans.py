@@ -11,6 +11,7 @@ from tests.real.plans.trial import Trial, select_worst_quorum
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("after", "named"), [(None, {"/a"}), ("0x2", {"/a", "/c"})])
 def test_a_plan_names_a_write_by_its_path_or_by_a_bound(after, named) -> None:
     assert select_named({"/a": 1, "/b": 2, "/c": 3}, {"paths": ["/a"], "after": after}) == named

@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.servers,
-    pytest.mark.slow,
     pytest.mark.skipif(not is_installed(), reason="ZooKeeper is not installed"),
 ]
 
@@ -37,13 +36,17 @@ def ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MixedEnsemble
     servers.stop()
 
 
+@pytest.mark.long_except("collectors")
 @pytest.mark.parametrize("name", RECIPES)
 def test_recipes_conform(ensemble: MixedEnsemble, tmp_path: Path, name: str) -> None:
     run_recipe(stats := RunStats(), ensemble, tmp_path / "history", (name,), OPTIONS)
     assert (stats.rejected, str(stats.reasons)) == (0, "Counter()")
 
 
-@pytest.mark.parametrize(("name", "property_"), [("lock", "MutualExclusion"), ("queue", "FirstInFirstOut")])
+@pytest.mark.parametrize(
+    ("name", "property_"),
+    [("lock", "MutualExclusion"), pytest.param("queue", "FirstInFirstOut", marks=pytest.mark.long)],
+)
 def test_buggy_recipe_is_rejected(ensemble: MixedEnsemble, tmp_path: Path, name: str, property_: str) -> None:
     """The bug shows only in some interleavings, and a busy machine completes few rounds in one run."""
     stats = RunStats()

@@ -19,7 +19,7 @@ from zabcheck.implementation.local.apache import build_classpath, detect_release
 from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.traces.results.advice import AdviceKind
 
-pytestmark = [pytest.mark.slow, pytest.mark.servers, pytest.mark.filterwarnings("ignore")]
+pytestmark = [pytest.mark.servers, pytest.mark.filterwarnings("ignore")]
 
 
 @pytest.fixture
@@ -97,6 +97,7 @@ def ensemble(jars, tmp_path):
     ensemble.stop()
 
 
+@pytest.mark.long_except("nullify_acl_in_snapshot")
 @pytest.mark.parametrize(
     "damage",
     [
@@ -151,6 +152,7 @@ def follow_plan(ensemble):
     ensemble.assert_trees_complete()
 
 
+@pytest.mark.long_cases("3 writes behind")
 def test_advised_start_order_keeps_the_only_copy(ensemble, lagging):
     wiped, damaged = sorted(ensemble.processes)
     ensemble.kill(wiped)
@@ -164,6 +166,7 @@ def test_advised_start_order_keeps_the_only_copy(ensemble, lagging):
     follow_plan(ensemble)
 
 
+@pytest.mark.long_cases("3 writes behind")
 def test_repair_keeps_writes_that_only_the_damaged_servers_have(ensemble, lagging):
     damaged = list(ensemble.processes)
     for sid in damaged:

@@ -166,6 +166,7 @@ def write_and_copy(ensemble: ApacheEnsemble, random: Random, copy: Path) -> None
                     result.get(60)
 
 
+@pytest.mark.long_except("3.9.6")
 def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: Path) -> None:
     random, live = Random(1), ensemble.layout.folder
     with connect(ensemble, 1) as client:

@@ -212,6 +212,7 @@ class Client:
         return [*frames, b""]
 
 
+@pytest.mark.long_except("300-3.9.6")
 @pytest.mark.parametrize("build", [DEBIAN, *PINNED])
 @pytest.mark.parametrize("count", [300, 1500])
 def test_random_requests_get_same_responses(tmp_path: Path, build: str, count: int) -> None:

@@ -17,11 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-pytestmark = [
-    pytest.mark.servers,
-    pytest.mark.always,
-    pytest.mark.filterwarnings("ignore"),
-]
+pytestmark = [pytest.mark.servers, pytest.mark.filterwarnings("ignore")]
 
 
 def validate(folder: Path) -> tuple[int, dict[str, Any]]:

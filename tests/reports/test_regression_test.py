@@ -30,12 +30,14 @@ def get_assertion(result: CheckResult) -> str:
     return (generate_regression_test(result, "zab") or "").splitlines()[-1].strip()
 
 
+@pytest.mark.slow
 def test_expects_injected_defect_and_forbids_discovered_one(violated: CheckResult) -> None:
     assert get_assertion(violated) == 'check.along(*STEPS, search=True).violates("consistent")'
     found = dataclasses.replace(violated, variants=())
     assert get_assertion(found) == 'check.along(*STEPS, search=True).keeps("consistent")'
 
 
+@pytest.mark.slow
 def test_the_header_has_both_versions(violated, golden):
     header = ast.get_docstring(ast.parse(generate_regression_test(violated, "zab")))
     golden(header.replace(__version__, "<version>"))
@@ -98,6 +100,7 @@ def test_string_literal_round_trips(text: str) -> None:
     assert ast.literal_eval(format_string_literal(text)) == text
 
 
+@pytest.mark.slow
 def test_generated_file_passes_ruff(violated: CheckResult, tmp_path: Path) -> None:
     pytest.importorskip("ruff", reason="ruff is not installed")
     path = tmp_path / "test_written.py"

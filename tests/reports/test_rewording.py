@@ -49,6 +49,7 @@ def test_advice_depends_on_the_cause_only(build_logs, cause, advice, wording, tm
     assert incident.advice.kind is advice
 
 
+@pytest.mark.slow
 def test_summary_restates_findings_only_without_a_lifecycle(monkeypatch):
     monkeypatch.setattr(ack_tracker, "describe_under_replication", lambda *_, **__: "reworded")
     outcome = validate(str(files("zabcheck") / "recordings" / "lost-write.zip"))

@@ -53,6 +53,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
     from zabcheck.reports.diagram.data import Diagram
 
+pytestmark = pytest.mark.slow
+
 TEXTS = {
     "script": "</script></style></title><script>alert(1)</script><img src=x onerror=alert(2)>",
     "end of a section": "]]>",
@@ -185,7 +187,7 @@ XML_FORMATS = ("svg", "course", "svg of a recording", "heads", "svg of a graph",
 LINE_FORMATS = ("dot", "mermaid", "shiviz", "diagram", "timeline", "graphml", "svg", "charts")
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("html-long", "course-long", "mermaid-long", "terminal-long", "brief-long")
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 @pytest.mark.parametrize("format_name", RENDERERS)
 def test_output_is_bounded_and_free_of_injected_content(format_name: str, text: str) -> None:
@@ -202,7 +204,6 @@ def test_output_is_bounded_and_free_of_injected_content(format_name: str, text: 
         assert not tags & {"script", "img", "comment"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", TEXTS.values(), ids=TEXTS)
 def test_exports_remain_parseable(text: str) -> None:
     assert (

@@ -7,6 +7,8 @@ import pytest
 
 from tests.simulation.mutants import MUTANTS_FILE, edit_sources, find_first_failure, read_mutants
 
+pytestmark = pytest.mark.slow
+
 MUTANTS = read_mutants()
 # Where the search starts, if it takes long from seed 0. An outdated seed only makes the test slower.
 FIRST_SEEDS = {"packets-overtake-snap": 80, "trace-reports-failed-writes": 90}
@@ -19,7 +21,7 @@ def test_every_mutant_still_applies():
             compile(source, path, "exec")
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("log-not-synced", "snapshot-not-synced", "ack-before-write")
 @pytest.mark.parametrize("name", MUTANTS)
 def test_mutant_is_caught(name):
     first = FIRST_SEEDS.get(name, 0)

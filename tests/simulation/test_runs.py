@@ -19,7 +19,7 @@ from zabcheck.model.zookeeper.state.messages import NewLeader
 from zabcheck.model.zookeeper.transitions import replication
 
 # The child of a fork uses none of pytest's threads.
-pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
+pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")]
 ROOT = Path(__file__).parents[2]
 
 
@@ -40,12 +40,11 @@ def assert_run_passes(seed, folder):
     return report
 
 
-@pytest.mark.parametrize("seed", [pytest.param(n, marks=[pytest.mark.quick] * (n < 3)) for n in range(16)])
+@pytest.mark.parametrize("seed", range(16))
 def test_server_passes(seed, tmp_path):
     assert_run_passes(seed, tmp_path)
 
 
-@pytest.mark.slow
 def test_runs_reach_failovers_truncations_snapshots_and_power_losses(tmp_path):
     missing = {"failover", "DIFF", "TRUNC", "SNAP", "power loss of a quorum"}
     for seed in range(7, 47):  # the first of these reaches most
@@ -67,7 +66,9 @@ def test_a_crash_of_the_leader_counts_as_one_failover(tmp_path):
     assert (report.failures, report.counts["failover"], report.counts["power loss of a quorum"]) == ([], 1, 0)
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize(
+    "seed", [1, pytest.param(2, marks=pytest.mark.long), pytest.param(3, marks=pytest.mark.long)]
+)
 def test_same_seed_gives_same_bytes_in_another_process(seed, tmp_path):
     here, there = tmp_path / "here", tmp_path / "some/other/place"
     run_plan(draw_plan(seed), here)
@@ -76,7 +77,6 @@ def test_same_seed_gives_same_bytes_in_another_process(seed, tmp_path):
     assert read_files(there / str(seed)) == read_files(here)
 
 
-@pytest.mark.slow
 def test_workers_exit_when_the_parent_is_killed(tmp_path):
     command = [sys.executable, "-m", "tests.simulation", "--seed", "0", "--jobs", "2", "--output", tmp_path]
     environment = os.environ | {"TMPDIR": str(tmp_path)}
@@ -115,7 +115,6 @@ def test_shrinking_keeps_only_what_the_failure_needs():
     assert (plan.setup, [fault.kind for fault in plan.faults]) == (Plan(seed).setup, ["power loss"])
 
 
-@pytest.mark.slow
 def test_a_failure_keeps_its_recording_and_prints_a_command_that_repeats_it(tmp_path):
     output = tmp_path / "it's kept"
     first = simulate("--mutant", "log-not-synced", "--seed", 7, "--jobs", 1, "--output", output)
@@ -129,7 +128,6 @@ def test_a_failure_keeps_its_recording_and_prints_a_command_that_repeats_it(tmp_
     assert read_files(tmp_path / "again/7") == kept
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.5.3", "3.8.0"])
 def test_bugs_of_a_release_are_found(release):
     assert any(try_seed(seed, release).failures for seed in range(200))

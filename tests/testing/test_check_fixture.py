@@ -51,6 +51,7 @@ def test_accepts_a_model_by_path_module_or_object(check_model: CheckFixture, mod
     assert check_model(model, rms=2).holds().scope == {"rms": 2}  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_accepts_a_model_name_with_command_line_options(check_model: CheckFixture) -> None:
     claims = check_model(
         "zab", servers=2, transactions=1, variant=["leader-keeps-its-history"], no_liveness=True, workers=1
@@ -58,6 +59,7 @@ def test_accepts_a_model_name_with_command_line_options(check_model: CheckFixtur
     assert claims.holds().variants == ("leader-keeps-its-history",)
 
 
+@pytest.mark.slow
 def test_failure_shows_the_counterexample(golden: Any, check_model: CheckFixture) -> None:
     with pytest.raises(FAILED) as caught:
         check_model(two_phase_commit, variant="hasty").holds()
@@ -66,6 +68,7 @@ def test_failure_shows_the_counterexample(golden: Any, check_model: CheckFixture
     golden(mask_location(text))
 
 
+@pytest.mark.slow
 def test_violated_by_fails_unless_the_property_is_violated(golden: Any, check_model: CheckFixture) -> None:
     assert check_model(two_phase_commit, variant="hasty").violated_by("consistent").verdict == "violated"
     with pytest.raises(FAILED) as caught:
@@ -73,6 +76,7 @@ def test_violated_by_fails_unless_the_property_is_violated(golden: Any, check_mo
     golden(mask_location(get_message(caught)))
 
 
+@pytest.mark.slow
 def test_reaches_fails_unless_the_goal_is_reached(golden: Any, check_model: CheckFixture) -> None:
     assert check_model(two_phase_commit).reaches("all_committed").witness
     with pytest.raises(FAILED) as caught:
@@ -80,6 +84,7 @@ def test_reaches_fails_unless_the_goal_is_reached(golden: Any, check_model: Chec
     golden(get_message(caught).splitlines()[0])
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the interpreted engine stops at a different state count")
 def test_incomplete_search_fails_as_undecided(golden: Any, check_model: CheckFixture) -> None:
     few = check_model(two_phase_commit, max_states=10)
@@ -118,6 +123,7 @@ def test_violating_schedule_passes_violates_and_fails_keeps(golden: Any, check_m
     golden(mask_location(get_message(caught)))
 
 
+@pytest.mark.slow
 def test_blocked_schedule_reports_the_false_guard(
     golden: Any, check_model: CheckFixture, request: pytest.FixtureRequest
 ) -> None:
@@ -133,12 +139,14 @@ def test_blocked_schedule_reports_the_false_guard(
 BLOCKED = STEPS[::-1]
 
 
+@pytest.mark.slow
 def test_a_blocked_schedule_searches_by_default_only_for_violates(check_model):
     schedule = check_model(two_phase_commit, variant="hasty").along(*BLOCKED)
     schedule.keeps("consistent")
     schedule.violates("consistent")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("steps", [BLOCKED, STEPS[:2], STEPS])
 def test_a_requested_search_decides_the_whole_scope(check_model, steps, golden):
     broken = check_model(two_phase_commit, variant="hasty").along(*steps, search=True)
@@ -151,6 +159,7 @@ def test_a_requested_search_decides_the_whole_scope(check_model, steps, golden):
         golden(get_message(caught).splitlines()[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("claim", ["keeps", "violates"])
 def test_a_search_that_reaches_a_limit_fails(check_model, claim, golden):
     schedule = check_model(two_phase_commit, variant="hasty", max_depth=2).along(*BLOCKED, search=True)
@@ -167,6 +176,7 @@ def test_harmless_schedule_passes_keeps_and_fails_violates(golden: Any, check_mo
     golden(mask_location(get_message(caught)))
 
 
+@pytest.mark.slow
 def test_schedule_rejects_an_unknown_step_property_or_initial_state(
     check_model: CheckFixture, golden
 ) -> None:
@@ -186,6 +196,7 @@ def test_unreadable_recording_is_reported_at_the_assertion(tmp_path):
     assert mask_location(get_message(caught)).startswith("test_check_fixture.py:N: ")
 
 
+@pytest.mark.slow
 def test_rejected_trace_of_a_model_is_described_in_terms_of_the_model(tmp_path):
     trace = tmp_path / "t.jsonl"
     trace.write_text('{"action": "write", "args": [1, "apple"]}\n{"action": "elect", "args": [1]}\n')

@@ -85,6 +85,7 @@ def count_warnings(text):
     return " ".join(text.split()).count(WARNING)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "verdict", "status"), COMMANDS)
 def test_command_prints_the_warning_once_at_each_verbosity(capsys, command, verdict, status):
     for options, counts in (([], (1, 0)), (["--verbose"], (1, 0)), (["--quiet"], (0, 1))):
@@ -95,6 +96,7 @@ def test_command_prints_the_warning_once_at_each_verbosity(capsys, command, verd
     assert out.count("\n") == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("command", "verdict", "status"), COMMANDS)
 def test_json_lists_the_warning_under_assumptions(capfd, command, verdict, status):
     assert main([*command, "--quiet", "--json", "-"]) == status
@@ -103,6 +105,7 @@ def test_json_lists_the_warning_under_assumptions(capfd, command, verdict, statu
         assert list(map(count_warnings, result["assumptions"])) == [1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["check", "shares.py"], VALIDATE])
 def test_evidence_of_a_violation_has_the_warning(command):
     assert main([*command, "--limit", "1", "--evidence", "evidence"]) == 1
@@ -123,6 +126,7 @@ def run_with_ci_reports(command, capsys):
     return status, out, [r["locations"][0]["physicalLocation"] for r in results if r["level"] == "warning"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["check", "shares.py"], VALIDATE])
 @pytest.mark.parametrize(("limit", "expected"), [("2", 0), ("1", 1)])
 def test_ci_reports_locate_the_warning(capsys, command, limit, expected):
@@ -146,6 +150,7 @@ def test_gate_shows_the_warning_in_every_run(capsys):
     assert (out, count_warnings(err)) == ("gate failed: 1 failed, 2 passed\n", 1)
 
 
+@pytest.mark.slow
 def test_result_replays_and_a_repeated_search_warns(capsys):
     assert main(["check", "shares.py", "--limit", "1", "--json", "result.json"]) == 1
     assert main(["replay", "result.json", "--model", "shares.py"]) == 1
@@ -175,6 +180,7 @@ def test_pytest_shows_the_warning_although_warnings_are_errors():
     assert junit.count('name="copy_warning"') == junit.count('name="caveat" value="Warning: ') == 2
 
 
+@pytest.mark.slow
 def test_api_returns_the_warning_as_data():
     for result in (zabcheck.check("shares.py"), zabcheck.validate("steps.jsonl", model="shares.py")):
         assert result.copy_warning.where.endswith("shares.py:24")

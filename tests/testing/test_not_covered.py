@@ -66,6 +66,7 @@ def test_check_lists_the_gaps_and_counts_only_checked_deadlocks(name, capsys):
     assert ("0 deadlocks" in capsys.readouterr().out) == (name == "final.py")
 
 
+@pytest.mark.slow
 def test_gate_lists_the_gaps_and_rejects_a_model_without_a_property(capsys):
     table = f'[[check]]\nmodel = {json.dumps(list(MODELS))}\nexpect = "holds"\n'
     Path("zabcheck.toml").write_text(f"fail-on-vacuous = true\n{table}")
@@ -76,6 +77,7 @@ def test_gate_lists_the_gaps_and_rejects_a_model_without_a_property(capsys):
     assert f"Not covered: {UNFIRED}" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_gate_warns_that_states_are_not_merged(monkeypatch, capsys):
     def run_in_this_process(_self, check, _allocation, report_fd, *_):
         messages = {}
@@ -93,6 +95,7 @@ def test_gate_warns_that_states_are_not_merged(monkeypatch, capsys):
     assert MERGING in Path("gate.xml").read_text()
 
 
+@pytest.mark.slow
 def test_pytest_lists_the_gaps_and_the_warning():
     Path("test_models.py").write_text(
         "from zabcheck.testing.kazoo import frame_stack\n"

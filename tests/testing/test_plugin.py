@@ -12,7 +12,8 @@ import pytest
 from tests.cli.masking import mask_measurements
 from zabcheck.testing import check_fixture
 
-pytest_plugins = ["pytester"]
+pytestmark = pytest.mark.slow
+
 
 ROOT = Path(__file__).parents[2]
 RECORDINGS = ROOT / "tests/data/recordings"
@@ -32,7 +33,6 @@ def get_section(result: pytest.RunResult, title: str) -> str:
     return mask_measurements(re.sub(r"(?<![\w./-])(?!test_)[\w./-]+\.py:\d+", "<location>", text))
 
 
-@pytest.mark.slow
 def test_plugin_defers_its_imports(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """
@@ -69,7 +69,6 @@ def test_failures_are_reported_without_tracebacks(pytester: pytest.Pytester, gol
     assert Path(check_fixture.__file__).name not in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", [("check", "zabcheck"), ("zabcheck", "check")])
 def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypatch, order):
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
@@ -92,7 +91,6 @@ def test_pytest_check_keeps_its_fixture_in_either_load_order(pytester, monkeypat
     run(pytester, "-p", order[0], "-p", order[1]).assert_outcomes(passed=1)
 
 
-@pytest.mark.slow
 def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester, golden) -> None:
     folder = pytester.mkdir("kept")
     shutil.copy(RECORDINGS / "zxid-rollover.tar.gz", folder)
@@ -124,7 +122,6 @@ def test_recordings_marker_parametrizes_tests(pytester: pytest.Pytester, golden)
     golden(get_section(result, "ERRORS"))
 
 
-@pytest.mark.slow
 def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester, golden) -> None:
     pytester.makepyfile(
         """
@@ -140,7 +137,6 @@ def test_a_pattern_that_matches_nothing_is_an_error(pytester: pytest.Pytester, g
     golden(get_section(result, "ERRORS"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "expected_line"),
     [

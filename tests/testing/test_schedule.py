@@ -45,6 +45,7 @@ link.leads_to(lambda s: s.up, lambda s: s.delivered, name="follows")
 link.goal(name="arrived")(lambda s: s.delivered)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("steps", [(), ("flicker()", "flicker()"), ("flicker()", "deliver()")])
 @pytest.mark.parametrize("name", link.properties)
 @pytest.mark.parametrize("delivers", [0, 1])

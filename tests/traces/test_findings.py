@@ -339,6 +339,7 @@ def test_renders_under_replication_remarks(golden) -> None:
         golden(logs.describe_under_replication(ONE_COPY, is_lost=is_lost, has_other_violations=has_others))
 
 
+@pytest.mark.slow
 def test_importing_the_validator_does_not_import_reports() -> None:
     program = "import sys, zabcheck.traces.validate; sys.exit('zabcheck.reports' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0

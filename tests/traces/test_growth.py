@@ -10,6 +10,8 @@ from zabcheck import validate
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.rule_engine import Validator
 
+pytestmark = pytest.mark.slow
+
 SIZE = 6
 PACKAGES = re.compile("/traces/(history|incidents|disruptions|rules)/")
 # These kinds grow in the readers or in the replica comparison, which the benchmark covers.

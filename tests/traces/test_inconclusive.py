@@ -38,6 +38,7 @@ def test_empty_recording_has_no_evidence():
     assert_inconclusive(build_outcome([]), InconclusiveReason(InconclusiveCause.NO_EVIDENCE))
 
 
+@pytest.mark.slow
 def test_reason_of_an_unfinished_view_survives_merging():
     outcome = merge_outcomes([legal().outcome(), build_outcome(legal().events(), "stopped")])
     assert_inconclusive(outcome, InconclusiveReason(InconclusiveCause.UNFINISHED, detail="stopped"))
@@ -56,6 +57,7 @@ def test_damaged_file_is_inconclusive():
     assert_inconclusive(outcome, InconclusiveReason(InconclusiveCause.DAMAGED_FILE))
 
 
+@pytest.mark.slow
 def test_read_error_is_inconclusive(tmp_path):
     recording = open_recording([str(outages.write("healthy", tmp_path))])
     outcome = add_ingest_remarks(replace(recording, read_errors=("unreadable",)), legal().outcome())

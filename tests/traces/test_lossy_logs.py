@@ -55,12 +55,14 @@ def count_statuses(sweep, change, trials=None):
     return Counter(outcome.status for outcome in outcomes.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", RANDOM_CHANGES)
 def test_random_change_is_no_failure(change, sweep):
     statuses = count_statuses(sweep, change, trials=2)
     assert change not in REPEATS or set(statuses) == {Status.HEALTHY}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pattern",
     [
@@ -79,6 +81,7 @@ def test_step_that_other_lines_imply_is_no_finding(pattern, sweep):
         assert outcome.incident.leader == sweep.original.incident.leader
 
 
+@pytest.mark.slow
 def test_implied_step_leaves_its_property_unchecked(sweep):
     changed = {
         path: [x for x in lines if b"received NEWLEADER" not in x] for path, lines in sweep.logs.items()
@@ -95,6 +98,7 @@ def test_implied_step_leaves_its_property_unchecked(sweep):
     )
 
 
+@pytest.mark.slow
 def test_absent_step_that_nothing_implies_is_inconclusive(sweep):
     pattern = re.compile(rb"received (?:NEWLEADER|UPTODATE)|NEWLEADER ack")
     outcome = sweep.validate(
@@ -104,6 +108,7 @@ def test_absent_step_that_nothing_implies_is_inconclusive(sweep):
     assert {type(finding.doubt_reason) for finding in outcome.findings} == {LinesMayBeLost}
 
 
+@pytest.mark.slow
 def test_gap_between_a_load_and_a_later_election_is_no_violation(cases):
     sweep = Sweep(cases / "host-replaced")
     gaps = [
@@ -121,6 +126,7 @@ def test_gap_between_a_load_and_a_later_election_is_no_violation(cases):
     assert {type(finding.doubt_reason) for finding in findings} == {LinesMayBeLost}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("opens_file", "status"), [(True, Status.HEALTHY), (False, Status.DIVERGED)])
 def test_new_log_file_shows_that_a_digest_warning_at_startup_was_transient(opens_file, status, sweep):
     path, index = find_lines(sweep, rb"following - broadcast")[0]
@@ -135,12 +141,14 @@ def test_new_log_file_shows_that_a_digest_warning_at_startup_was_transient(opens
     assert sweep.validate({path: lines}).status is status
 
 
+@pytest.mark.slow
 def test_repeats_leave_the_events_unchanged(sweep):
     for change in REPEATS:
         for _, outcome in sweep.run(change, trials=1):
             assert outcome.kinds == sweep.original.kinds
 
 
+@pytest.mark.slow
 def test_discards_the_overlap_of_rotated_files_and_a_batch_that_arrives_while_following(sweep, tmp_path):
     for path, lines in sweep.logs.items():
         (tmp_path / path.parent.name).mkdir()
@@ -180,6 +188,7 @@ def test_keeps_equal_lines_without_a_timestamp():
     assert len(filter_lines(*["INFO QuorumPeer: Peer state changed: looking"] * 2)) == 2
 
 
+@pytest.mark.slow
 def test_remembers_a_bounded_number_of_lines_of_each_verbosity():
     (info,) = filter_lines("2026-01-01 00:00:00,001 - INFO  [main:QuorumPeer@1] - LOOKING")
     debug = [info._replace(level="DEBUG", text=str(number)) for number in range(2 * WINDOW_LINES + 1)]
@@ -188,7 +197,7 @@ def test_remembers_a_bounded_number_of_lines_of_each_verbosity():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lines", [10, 60])
+@pytest.mark.parametrize("lines", [10, pytest.param(60, marks=pytest.mark.long)])
 def test_no_single_line_decides(lines, cases):
     sweep = Sweep(cases / "host-replaced")
     assert set(count_statuses(sweep, "repeat_each_line", lines)) == {Status.HEALTHY}
@@ -197,6 +206,7 @@ def test_no_single_line_decides(lines, cases):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("current-pod-logs")
 @pytest.mark.parametrize("name", HEALTHY)
 def test_no_random_change_is_a_failure(name, cases):
     sweep = Sweep(cases / name)
@@ -206,7 +216,7 @@ def test_no_random_change_is_a_failure(name, cases):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("trials", [1, 5])
+@pytest.mark.parametrize("trials", [1, pytest.param(5, marks=pytest.mark.long)])
 def test_no_random_change_of_trace_logs_is_a_failure(trials, tmp_path):
     folder = next(path for path in unpacked(tmp_path) if path.name == "trunc-then-snap")
     keep_sources(folder, "log", "disk")

@@ -63,6 +63,7 @@ def decide_bundled(name):
     return get_decision(validate(find_bundled_recording(name)))
 
 
+@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.lists(st.sampled_from(range(len(VIOLATIONS))), max_size=3, unique=True), st.randoms())
 def test_order_of_rules_changes_no_decision_on_several_faults(faults, random):
@@ -77,6 +78,8 @@ def test_order_of_rules_changes_no_decision_on_several_faults(faults, random):
         assert get_decision(story.outcome()) == expected
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("lost-write", "returned-write")
 @pytest.mark.parametrize("name", STATUS_BY_RECORDING)
 @settings(max_examples=4)
 @given(random=st.randoms(use_true_random=True))
@@ -86,6 +89,7 @@ def test_order_of_rules_changes_no_decision_on_a_recording(name, random):
         assert get_decision(validate(find_bundled_recording(name))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [
@@ -132,6 +136,7 @@ def test_a_capture_alone_shows_the_loss_without_the_explanation(tmp_path):
     assert outcome.status is Status.DATA_LOSS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("names", [("P1s", "P2"), ("CommittedSurvives", "UncommittedDiscarded")])
 def test_a_guarantee_has_its_verdict_under_both_names(names):
     survives, discarded = names

@@ -13,6 +13,8 @@ from tests.traces.event_mutations import convert_to_events
 from tests.traces.mutations import unpacked
 from zabcheck.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 # These numbers occur nowhere else in a result, so they can be replaced in its text.
 REFERENCE_IDS = (70701, 70702, 70703, 70704, 70705)
 EXTREME_IDS = [(0, 200, 255, 256, 511), (128, 2**31, 2**63 - 4, 2**63 - 3, 2**63 - 2)]
@@ -74,7 +76,7 @@ def test_diagnosis_of_logs_is_independent_of_ids(name, capsys, monkeypatch, tmp_
     assert status == original
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("2", "3")
 @pytest.mark.parametrize("index", range(4))
 def test_verdict_on_real_recording_is_independent_of_ids(index, capsys, monkeypatch, tmp_path):
     convert_to_events(folder := unpacked(tmp_path)[index])

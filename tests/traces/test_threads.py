@@ -45,6 +45,7 @@ def test_results_are_in_order_and_only_the_caller_gets_progress():
     assert listeners == {True}
 
 
+@pytest.mark.slow
 def test_listener_stops_jobs_while_the_caller_waits():
     barrier = threading.Barrier(2, timeout=60)
 
@@ -73,6 +74,7 @@ def test_error_in_another_thread_is_raised(is_caller_busy):
         map_in_threads(run, range(2), lambda _: None, 2)
 
 
+@pytest.mark.slow
 def test_preemption_cancels_the_jobs():
     def work():
         return map_in_threads(lambda _, report: run_until_cancelled(report), range(3), lambda _: None, 3)
@@ -89,6 +91,7 @@ def test_caller_runs_all_jobs_if_no_thread_starts(monkeypatch):
     assert map_in_threads(lambda job, _: -job, range(3), lambda _: None, 3) == [0, -1, -2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["zip", "tar", "gztar"])
 def test_members_of_an_archive_can_be_read_concurrently(tmp_path, kind):
     (tmp_path / "files").mkdir()

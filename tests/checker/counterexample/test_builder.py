@@ -36,6 +36,7 @@ def recover_path(problem: Problem, trace: Trace) -> list[PathStep]:
 # -- the content of traces --
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_counterexample_has_clause_evidence_and_steps(engine: str) -> None:
     trace = run(TWO_PHASE_COMMIT, HASTY, engine).counterexample
@@ -89,6 +90,7 @@ def test_witness_in_an_initial_state_has_no_steps(engine: str) -> None:
     assert result.properties["anything"].depth == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_steps_record_their_choices(engine: str) -> None:
     trace = run(protocols.lottery, protocols.Scope(5), engine).counterexample
@@ -124,6 +126,7 @@ def test_false_guard_in_a_property_gives_an_empty_clause(engine: str) -> None:
     assert (trace.property, trace.clause, trace.evidence) == ("guarded", "", (("n", "6"),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_failed_assertion_reports_its_detail(engine: str) -> None:
     trace = run(start, Scope(), engine, properties=("landing",)).counterexample

@@ -204,12 +204,15 @@ def compare_with_oracle(seed, kind):
     return distance
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("constraint", "recoverable")
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_trace_is_a_shortest_one_on_random_models(kind):
     distances = [compare_with_oracle(seed, kind) for seed in range(8)]
     assert max(distance or 0 for distance in distances) >= 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 @pytest.mark.parametrize("kind", ["transition", "step", "invariant", "constraint"])
 def test_a_walk_is_reported_if_the_search_for_a_shorter_trace_stops(monkeypatch, kind, engine):
@@ -249,6 +252,7 @@ def make_counter(limit=50):
     return model
 
 
+@pytest.mark.slow
 def test_a_resumed_search_reports_the_trace_from_the_initial_state(tmp_path):
     model, path = make_counter(), tmp_path / "checkpoint"
     model.invariant(name="p")(lambda s: 1 // ((s.x, s.y) != (7, 9)) == 1)
@@ -285,6 +289,7 @@ def test_the_final_predicate_runs_only_in_terminal_states(engine):
     assert check(model, engine=engine).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_a_search_resumes_before_its_final_predicate_has_run(tmp_path):
     model, path = make_counter(3), tmp_path / "checkpoint"
     model.final(lambda s: 1 // s.x == 1)

@@ -143,6 +143,7 @@ PLACES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", ACCIDENTS)
 def test_refuses_a_result_that_is_true_by_accident(tmp_path, expression):
     model = load_model_file(path := write_model(tmp_path, HELPERS + PLACES["invariant"].format(expression)))
@@ -159,11 +160,13 @@ def test_refuses_a_guard_that_is_true_by_accident(tmp_path, expression):
     expect_refusal(tmp_path, HELPERS + PLACES["require"].format(expression) + "  # here", ENGINE_NAMES[-1:])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
 def test_checks_every_kind_of_condition(tmp_path, place):
     expect_refusal(tmp_path, PLACES[place].format('(s.x < 2, "too large")') + "  # here")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", DATA)
 def test_data_follows_the_truth_rules_of_python(tmp_path, expression):
     source = HELPERS + "\n".join(PLACES[place].format(expression) for place in ("invariant", "require"))
@@ -199,6 +202,7 @@ def test_refuses_a_reason_that_is_not_returned(tmp_path):
     expect_refusal(tmp_path, source)
 
 
+@pytest.mark.slow
 def test_a_missing_return_is_not_data(tmp_path):
     source = """
         @model.invariant()  # here
@@ -209,6 +213,7 @@ def test_a_missing_return_is_not_data(tmp_path):
     expect_refusal(tmp_path, source)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expression", ['f"x is {s.x}"', '(s.x < 2, "large")', "[s.x < 2]", "s.is_small"])
 def test_refuses_accidents_without_the_source(expression):
     namespace = {}

@@ -463,6 +463,7 @@ def expect_contract_error(model: Model[Any], engine: str) -> ContractError:
     return error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("fault", BROKEN)
 def test_error_has_message_line_and_remedy(golden: Any, fault: str, engine: str) -> None:
@@ -613,6 +614,7 @@ def test_detects_a_nondeterministic_property(golden: Any, kind: str) -> None:
     golden(mask_line_numbers(expect_contract_error(model, "native")))
 
 
+@pytest.mark.slow
 @needs_core
 def test_detects_nondeterminism_that_starts_late(golden: Any) -> None:
     """The first evaluations are consistent; a sample of them is repeated at the end of the search."""
@@ -637,6 +639,7 @@ def make_local_function() -> Callable[[Any], Any]:
     return local
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("where", ["view", "apply"])
 @pytest.mark.parametrize("function", [lambda value: value, make_local_function()], ids=["lambda", "local"])

@@ -96,6 +96,7 @@ def test_refuses_a_mistake_at_its_line(tmp_path, mistake):
     expect_refusal(tmp_path, MISTAKES[mistake])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "suggestion"),
     [

@@ -143,6 +143,7 @@ def list_levels(model: Model[Scope]) -> list[set[str]]:
     return levels
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("seed", range(16))
 def test_equal_values_of_different_types_give_distinct_states(seed: int) -> None:

@@ -43,6 +43,7 @@ def count_states(function: Any) -> int:
     return check(model, Value(), engine="interpreted").distinct_states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", [write_directly, write_through_variable])
 def test_refuses_a_write_to_a_frozen_value_of_the_state(function: Any) -> None:
     with pytest.raises(ContractError, match=r"object\.__setattr__.*replace"):

@@ -48,6 +48,7 @@ def numbers(scope: Scope) -> range:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("2-exact")
 @needs_core
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
 def test_supports_many_initial_states(workers: int, store: str) -> None:
@@ -72,8 +73,8 @@ def test_supports_many_options_in_one_choice() -> None:
     assert result.transitions["begin"].fired == 2 * MANY
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 def test_supports_many_successors_with_several_workers() -> None:
     """A worker defers such states to an exclusive phase, in which tables may be resized."""
     model = Model("fans", "from one in 20 of many states to each of many others", Scope)
@@ -100,8 +101,9 @@ def test_supports_many_successors_with_several_workers() -> None:
     assert result.transitions["meet"].fired == states // 20 * options
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_except("safety")
+@needs_core
 @pytest.mark.parametrize(
     ("name", "configuration", "verdict", "arguments"),
     [

@@ -26,6 +26,7 @@ class HasTxn(typing.Protocol):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("message", "kind", "is_instance"),
     [
@@ -105,6 +106,7 @@ model.transition(name="ack", over=lambda scope: (1, 2))(lambda s, n: s.sent.add(
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("weak", "strong"),
     [
@@ -173,6 +175,7 @@ model.goal(name="two")(lambda s: s.leader.request == 2)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("store", "load"),
     [

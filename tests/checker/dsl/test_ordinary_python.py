@@ -15,6 +15,8 @@ from zabcheck.checker.dsl.primitives import Cell
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass(frozen=True)
 class Scope:

@@ -57,6 +57,7 @@ def collect_requests(process: Process, task: Task, answers: list[Answer]) -> lis
     return seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", [simple, nested])
 def test_equal_tasks_have_the_same_future(function: Any) -> None:
     rng = random.Random(3)

@@ -1,6 +1,6 @@
 """Generated models get the verdicts and state counts of a brute-force explorer, or are rejected.
 
-For a longer run with new models: ``IDIOM_EXAMPLES=5000 pytest -m slow --hypothesis-profile random THIS_FILE``.
+For a longer run with new models: ``IDIOM_EXAMPLES=5000 pytest -k large --hypothesis-profile random THIS_FILE``.
 """
 
 from __future__ import annotations
@@ -69,6 +69,7 @@ def compare_with_brute_force(source):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("examples", [12, EXAMPLES], ids=["small", "large"])
 def test_generated_models_agree_with_brute_force(monkeypatch, examples):

@@ -125,6 +125,7 @@ EDGES = st.lists(st.tuples(NODE, NODE, KINDS), min_size=5, max_size=14)
 SOME_NODES = st.none() | st.frozensets(NODE)
 
 
+@pytest.mark.slow
 @settings(max_examples=80)
 @given(EDGES, st.frozensets(NODE, max_size=2), SOME_NODES, st.frozensets(NODE, max_size=1), SOME_NODES)
 def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
@@ -139,6 +140,7 @@ def list_bounded(result):
     return [name for r in result.typed_remarks if r.kind is RemarkKind.NOT_COVERED for name in r.properties]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @settings(max_examples=60)
 @given(EDGES, st.frozensets(NODE, min_size=3), st.frozensets(NODE, max_size=1), SOME_NODES)
@@ -152,6 +154,7 @@ def test_a_property_that_holds_says_whether_a_bound_disabled_a_step(engine, edge
     assert list_bounded(result) == [name for name in expected if is_bounded and expected[name] == "holds"]
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("depth", [2, 3, 4])
 @pytest.mark.parametrize(("kind", "names"), [("bounded", ["can", "will"]), ("plain", [])])
@@ -168,6 +171,7 @@ def test_a_resumed_search_remembers_that_a_bound_disabled_a_step(tmp_path, depth
         path.unlink()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "verdict"), [("plain", "holds"), ("help", "violated")])
 def test_liveness_must_not_depend_on_an_intervention(kind, verdict):
     result = agree(make_walk([(0, 1, "fault"), (1, 0, kind)], {0}), Scope())
@@ -177,6 +181,7 @@ def test_liveness_must_not_depend_on_an_intervention(kind, verdict):
 RETRY_LOOP = [(0, 1, "plain"), (1, 0, "bounded"), (0, 2, "plain")]
 
 
+@pytest.mark.slow
 def test_inconclusive_result_names_the_bound_and_shows_the_run(golden):
     result = agree(make_walk([(0, 3, "plain"), (3, 1, "plain"), (1, 2, "bounded")], {2}), Scope())
     assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.BOUND)
@@ -191,11 +196,13 @@ def test_pass_says_that_it_needs_spare_bounds(golden):
     golden("\n".join(result.remarks))
 
 
+@pytest.mark.slow
 def test_a_dead_end_is_found_in_a_state_without_spare_bounds():
     model = make_walk([*RETRY_LOOP, (1, 3, "plain")], {2}, spare={0})
     assert verdicts(agree(model, Scope())) == {"can": "violated", "will": "violated", "Deadlock": "holds"}
 
 
+@pytest.mark.slow
 def test_a_lasso_may_pass_a_bound_before_its_cycle():
     edges = [(0, 2, "bounded"), (0, 1, "plain"), (1, 3, "plain"), (3, 1, "plain")]
     trace = agree(make_walk(edges, {2}), Scope(), properties=("will",)).counterexample

@@ -126,6 +126,7 @@ def test_classes_with_one_name_in_two_modules_are_distinct() -> None:
     assert not is_same_value((one,), (other,))
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(values())
 def test_encoding_does_not_depend_on_how_a_value_was_built(value: Any) -> None:
@@ -133,6 +134,7 @@ def test_encoding_does_not_depend_on_how_a_value_was_built(value: Any) -> None:
     assert render(rebuild(value)) == render(value)
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(st.tuples(values(), values()))
 def test_tuple_encoding_concatenates_the_item_encodings(value: Any) -> None:
@@ -152,6 +154,7 @@ def test_content_hashes_are_the_same_on_every_machine() -> None:
 PINNED = 34216473830772366698414897806482453015
 
 
+@pytest.mark.slow
 def test_content_hashes_do_not_depend_on_the_hash_seed() -> None:
     program = (
         "from zabcheck.checker import Id\n"
@@ -171,6 +174,7 @@ def test_content_hashes_do_not_depend_on_the_hash_seed() -> None:
     assert len(outputs) == 1
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(values(), st.sampled_from(RENAMINGS), st.sampled_from(RENAMINGS))
 def test_permuting_is_a_group_action(value: Any, first: dict[Id, Id], then: dict[Id, Id]) -> None:
@@ -181,6 +185,7 @@ def test_permuting_is_a_group_action(value: Any, first: dict[Id, Id], then: dict
     assert permute(value, RENAMINGS[0]) == permute(value, {}) == value
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(values(ids=False), st.sampled_from(RENAMINGS))
 def test_permuting_leaves_values_without_ids_alone(value: Any, names: dict[Id, Id]) -> None:
@@ -194,6 +199,7 @@ def test_permuting_is_recursive() -> None:
     assert permute(value, {p: q, q: p}) == swapped
 
 
+@pytest.mark.slow
 @SETTINGS
 @given(values())
 def test_all_values_of_the_grammar_are_valid(value: Any) -> None:

@@ -269,6 +269,7 @@ CONTROL_FLOW = {
 FAILING = SHARED_OBJECTS | SHARED_VARIABLES | OTHER_MEANINGS | CONTROL_FLOW
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAILING)
 def test_verdict_is_that_of_plain_python(name, tmp_path):
     predicate = define(FAILING[name], tmp_path)
@@ -320,6 +321,7 @@ HOLDING = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HOLDING)
 def test_true_invariant_has_only_true_conjuncts(name, tmp_path, whole_evaluations):
     predicate = define(HOLDING[name], tmp_path)
@@ -327,12 +329,14 @@ def test_true_invariant_has_only_true_conjuncts(name, tmp_path, whole_evaluation
     assert not whole_evaluations
 
 
+@pytest.mark.slow
 def test_loop_over_reordered_keys_needs_no_test_of_their_order(tmp_path, whole_evaluations):
     model = build(define("return all(key for key in s.x)", tmp_path))
     model.transition(name="reorder")(lambda s: setattr(s, "x", {key: s.x[key] for key in KEYS[::-1]}))
     assert (native(model, Scope()).verdict, whole_evaluations) == ("holds", [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("keys", ["KEYS", "iter(KEYS)"], ids=["too many", "not listable"])
 def test_nothing_is_split_inside_a_loop_that_is_not(keys, tmp_path, monkeypatch):
     """The conjuncts would be all combinations of the choices in each iteration."""
@@ -368,6 +372,7 @@ def test_each_member_of_a_set_with_several_parts_is_a_conjunct(tmp_path, whole_e
     assert (predicate.__globals__["seen"], whole_evaluations) == (set(range(2, 26)), [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("test", "last"), [("m > 0", {"p"}), ("m in s.sent.value", set())])
 def test_set_is_no_longer_split_if_a_conjunct_reads_all_of_it(test, last, tmp_path, monkeypatch):
     finely_split = []
@@ -386,6 +391,7 @@ def test_ignored_field_is_no_error_in_a_conjunct_that_python_does_not_reach(tmp_
     assert check_many_members(predicate) == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("members", ["s.x", "s.sent"])
 @pytest.mark.parametrize("key", "AC")
 def test_symmetry_hides_no_violation_by_one_id(members, key, tmp_path):
@@ -413,6 +419,7 @@ def test_image_must_make_all_the_choices_of_its_conjunct(tmp_path):
         evaluator.evaluate_image(instance, ((2, 0),))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "images", "pairing"),
     [

@@ -36,6 +36,7 @@ def get_name(function):
     return function.__name__
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", forms.SPLIT, ids=get_name)
 def test_misses_grow_with_the_nodes_not_the_states(predicate):
     result = native(build(predicate), Scope(8))
@@ -43,6 +44,7 @@ def test_misses_grow_with_the_nodes_not_the_states(predicate):
     assert count_property_misses(result) < 700
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", [*forms.SPLIT, *forms.ENTANGLED, forms.members], ids=get_name)
 def test_agrees_with_the_interpreter(predicate):
     model = build(predicate)
@@ -50,6 +52,7 @@ def test_agrees_with_the_interpreter(predicate):
     assert agree(model, Scope(limit=1), configurations=ONE_CONFIGURATION).verdict == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", forms.ENTANGLED, ids=get_name)
 def test_agrees_even_if_splitting_is_forced(predicate, monkeypatch):
     monkeypatch.setattr(
@@ -58,6 +61,7 @@ def test_agrees_even_if_splitting_is_forced(predicate, monkeypatch):
     assert agree(build(predicate), Scope(limit=1), configurations=ONE_CONFIGURATION).verdict == "violated"
 
 
+@pytest.mark.slow
 def test_conjunct_after_a_false_one_raises_no_error():
     assert agree(build(forms.protected_division), Scope(), all_violations=True).verdict == "violated"
 
@@ -77,6 +81,7 @@ def test_simulation_finds_a_violated_conjunct():
     assert result.verdict == "violated"
 
 
+@pytest.mark.slow
 def test_symmetry_accepts_an_invariant_whose_conjuncts_are_not_symmetric():
     result = native(forms.symmetric, Scope(), symmetry=True)
     assert (result.verdict, result.symmetric_states) == ("holds", 3**4)
@@ -91,6 +96,7 @@ def test_misses_grow_with_the_members_not_the_sets(predicate, symmetry):
     assert count_property_misses(result) < result.distinct_states / 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [False, True])
 @pytest.mark.parametrize("predicate", set_forms.IN_VAIN, ids=get_name)
 def test_stops_splitting_if_each_conjunct_reads_the_whole_set(predicate, symmetry, monkeypatch):
@@ -102,6 +108,7 @@ def test_stops_splitting_if_each_conjunct_reads_the_whole_set(predicate, symmetr
     assert count_property_misses(result) < count_property_misses(unsplit) + 50
 
 
+@pytest.mark.slow
 def test_stops_splitting_after_more_evaluations_than_states(monkeypatch):
     monkeypatch.setattr("zabcheck.checker.native_engine.table_builder.MAX_FREE_CONJUNCT_EVALUATIONS", 0)
     result = agree(messages.build(set_forms.pairs), messages.Scope(3), configurations=ONE_CONFIGURATION)
@@ -111,6 +118,8 @@ def test_stops_splitting_after_more_evaluations_than_states(monkeypatch):
     )
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("matching-False")
 @pytest.mark.parametrize("symmetry", [False, True])
 @pytest.mark.parametrize("predicate", [set_forms.operand, set_forms.matching], ids=get_name)
 def test_checkpoint_from_before_sets_were_split_resumes(predicate, symmetry, tmp_path, monkeypatch):
@@ -123,6 +132,8 @@ def test_checkpoint_from_before_sets_were_split_resumes(predicate, symmetry, tmp
     )
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("nested-False")
 @pytest.mark.parametrize("was_split", [False, True])
 @pytest.mark.parametrize("predicate", [forms.nested, forms.either], ids=get_name)
 def test_checkpoint_resumes_whether_or_not_it_was_split(predicate, was_split, tmp_path, monkeypatch):
@@ -148,6 +159,7 @@ def test_goal_is_not_split(monkeypatch):
     assert native(build(forms.values, "goal"), Scope(2)).distinct_states == 9
 
 
+@pytest.mark.slow
 def test_file_that_was_edited_after_its_import_is_not_split(tmp_path):
     path, source = tmp_path / "edited.py", "def p(s):\n    return all(v <= {} for v in s.x.values())\n"
     path.write_text(source.format(1))
@@ -162,6 +174,7 @@ class Can:
     white: int
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "verdict"), [(29, "holds"), (28, "violated")])
 def test_initial_states_share_the_evaluations_of_a_property(limit, verdict):
     model = Model("can", "many initial states", Scope)

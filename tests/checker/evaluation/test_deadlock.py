@@ -78,6 +78,7 @@ def fails_in_hypothesis(scope, properties):
     return False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("properties", [(), ("Deadlock",)])
 @pytest.mark.parametrize(("end", "expected"), IS_DEADLOCK.items())
 def test_front_ends_agree_on_a_deadlock(end, expected, properties, zabcheck):

@@ -48,6 +48,7 @@ def test_ignored_fields_add_no_states() -> None:
     assert agree(make_wheel(), Scope()).distinct_states == 3
 
 
+@pytest.mark.slow
 @needs_core
 def test_trace_shows_ignored_fields_and_can_be_replayed() -> None:
     model = make_wheel()

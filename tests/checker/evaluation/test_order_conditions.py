@@ -227,6 +227,7 @@ OUTCOMES = {
 DEPENDENT = TIES | CALLS | SIDE_EFFECTS | LOOPS | OUTCOMES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DEPENDENT)
 def test_results_are_those_of_plain_python(name, tmp_path):
     plain = define(DEPENDENT[name], tmp_path, choose=choose_only)
@@ -259,6 +260,7 @@ def test_loop_without_source_is_tested(tmp_path):
     assert list_checked_results(run) == list_plain_results(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("orders", "test"),
     [
@@ -380,6 +382,7 @@ INDEPENDENT = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", INDEPENDENT)
 def test_evidently_independent_loop_runs_once(name, tmp_path):
     run, calls = define(INDEPENDENT[name], tmp_path), []

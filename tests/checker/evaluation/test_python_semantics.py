@@ -39,7 +39,6 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 KEYS = (1, 2, 3)
-QUICK_IF_NATIVE = (pytest.param("interpreted", marks=pytest.mark.slow), ENGINES[1])
 
 
 @dataclass(frozen=True)
@@ -317,18 +316,21 @@ EQUALITY = (
 )
 
 
-@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("code", REFERENCES + DICT_CLASSES + ORDER_DEPENDENT + EQUALITY)
 def test_results_are_those_of_plain_python(code: str, engine: str, tmp_path: Path) -> None:
     assert run_checker(code, tmp_path, engine)[0] == run_plain(code, tmp_path)
 
 
-@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("code", ORDER_INDEPENDENT)
 def test_order_adds_no_states_unless_it_matters(code: str, engine: str, tmp_path: Path) -> None:
     assert run_checker(code, tmp_path, engine) == (run_plain(code, tmp_path), 2 ** len(KEYS) + 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_choice_among_keys_is_order_independent(engine: str, tmp_path: Path) -> None:
     code = "keys = list(s.d); return choose(keys)"
@@ -363,7 +365,8 @@ REFUSED = {
 }
 
 
-@pytest.mark.parametrize("engine", QUICK_IF_NATIVE)
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("code", REFUSED)
 def test_refusal_names_the_line(code: str, engine: str, tmp_path: Path) -> None:
     with pytest.raises(ContractError, match=REFUSED[code]) as raised:
@@ -371,6 +374,7 @@ def test_refusal_names_the_line(code: str, engine: str, tmp_path: Path) -> None:
     assert raised.value.where == f"{tmp_path / 'case.py'}:{2 + code.count(chr(10))}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_property_sees_insertion_order(engine: str, tmp_path: Path) -> None:
     model = make_model("pass", tmp_path)
@@ -399,6 +403,7 @@ def make_order_model(size: int, forbidden: list[int]) -> Model[Scope]:
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("order", [[2, 1, 3, 4], [3, 1, 4, 2], [2, 4, 1, 5, 3], [2, 4, 6, 1, 5, 3]])
 def test_finds_a_violation_in_one_order_of_many_keys(order: list[int], engine: str) -> None:
@@ -406,6 +411,7 @@ def test_finds_a_violation_in_one_order_of_many_keys(order: list[int], engine: s
     assert result.verdict == "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("size", "budget", "is_sampled"), [(3, 0, False), (4, 0, True), (4, 1000, False), (7, 1000, True)]
@@ -419,6 +425,7 @@ def test_reports_untested_orders(
     assert any("orders of 'd'" in remark for remark in result.remarks) == is_sampled
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES[1:])
 def test_order_dependence_is_refused_with_a_checkpoint(engine: str, tmp_path: Path) -> None:
     model = make_model("return next(iter(s.d))", tmp_path)
@@ -426,6 +433,7 @@ def test_order_dependence_is_refused_with_a_checkpoint(engine: str, tmp_path: Pa
         check(model, Scope(), Options(checkpoint=tmp_path / "checkpoint"), engine=engine)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("name", ["flags", "nodes"])
 def test_refuses_dependence_on_the_order_of_reassigned_fixed_keys(
@@ -486,6 +494,7 @@ class Abstract:
     sent: SetOf[int] = make(SetOf)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("mapping", "verdict"),

@@ -63,6 +63,7 @@ def compare(seed, folder, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("seeds", [(7, 8), (6, *range(9, 27))], ids=["small", "large"])
 def test_agrees_with_unsplit_evaluation(seeds, tmp_path, monkeypatch):
     results = [compare(seed, tmp_path, monkeypatch)[1] for seed in seeds]

@@ -41,6 +41,7 @@ def make_evaluator(model):
     return Evaluator(model, Scope(), build_selection(model, Scope()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("values", [(0, 0), (SetOf(), SetOf(), None)], ids=["no field", "not a set"])
 def test_symmetry_needs_the_same_fields_for_the_last_id(values):
     model = build([State(value) for value in values])

@@ -108,6 +108,7 @@ def expect_warning(result, message="same object", verdict="holds"):
     assert (result.verdict, result.assumptions, result.remarks.count(text)) == (verdict, (text,), 1)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
@@ -172,6 +173,7 @@ def test_refuses_a_write_that_would_be_lost(program):
         check_program(f"pass | {program}")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
@@ -198,6 +200,7 @@ def test_accepts_harmless_sharing_with_the_same_states(program, engine):
     assert (result.copy_warning, result.assumptions) == (None, ())
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", ["invariant", "step_property", "eventually", "constraint"])
@@ -207,12 +210,14 @@ def test_warns_of_a_predicate_that_tests_identity(kind, engine):
     expect_warning(check(model, Scope(), Options(cache=False), engine=engine), "'a' and 'b' .* identity")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_warns_in_a_simulation(engine):
     model = make_model("pass | s.a = s.b | s.a.x = 1")
     expect_warning(run.simulate(model, Scope(), Simulation(walks=1), engine=engine), verdict="incomplete")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("limits", [Limits(depth=4), Limits(states=4)])
 def test_warns_in_an_inconclusive_search(limits, engine):
@@ -238,6 +243,7 @@ def test_is_inconclusive_if_the_second_search_is_stopped(monkeypatch):
     assert "two places" in " ".join(result.notes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_keeps_a_violation_if_the_second_search_overruns_the_time_limit(monkeypatch, engine):
     monkeypatch.setattr("zabcheck.checker.exploration.tracked_search.SEARCH_GRACE", 0)
@@ -247,6 +253,7 @@ def test_keeps_a_violation_if_the_second_search_overruns_the_time_limit(monkeypa
     assert (result.verdict, len(result.counterexample.steps), result.copy_warning) == ("violated", 1, None)
 
 
+@pytest.mark.slow
 @needs_core
 def test_remembers_sharing_in_a_checkpoint(tmp_path):
     program, path = "pass | s.a = s.b | pass | pass | pass | s.a.x = 1", tmp_path / "checkpoint"
@@ -286,6 +293,7 @@ def make_cluster(ticks, *, writes):
     return model
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_covers_a_large_state_space(symmetry):
@@ -296,6 +304,7 @@ def test_covers_a_large_state_space(symmetry):
     expect_warning(check(make_cluster(29, writes=True), Scope(), options), "'leader' and 'nodes")
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("writes", [False, True])
 def test_symmetry_allows_sharing_the_first_of_several_equal_objects(writes):
@@ -311,6 +320,7 @@ def test_symmetry_allows_sharing_the_first_of_several_equal_objects(writes):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("zab", "zookeeper", "failover")
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_shipped_model_does_not_depend_on_copying(name):
     with track_sharing(shipped(name)):
@@ -318,8 +328,9 @@ def test_shipped_model_does_not_depend_on_copying(name):
     assert result.generated_states > 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
-@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 50), marks=pytest.mark.slow)])
+@pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 50), marks=pytest.mark.long)])
 def test_warns_of_exactly_the_random_models_that_depend_on_sharing(seeds):
     kinds = set()
     for seed in seeds:

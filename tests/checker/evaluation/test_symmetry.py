@@ -33,7 +33,7 @@ pytestmark = needs_core
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("rms", [1, 2, 3, 4])
+@pytest.mark.parametrize("rms", [1, 2, 3, pytest.param(4, marks=pytest.mark.long)])
 def test_one_state_of_each_orbit_is_stored(rms: int) -> None:
     scope = TWO_PHASE_COMMIT.scope(rms=rms)
     ids = tuple(Id(f"rm{i + 1}") for i in range(rms))
@@ -44,7 +44,7 @@ def test_one_state_of_each_orbit_is_stored(rms: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("rms", [5, 6])
+@pytest.mark.parametrize("rms", [5, pytest.param(6, marks=pytest.mark.long)])
 def test_orbits_add_up_to_the_full_count(rms: int) -> None:
     reduced = native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=rms), symmetry=True)
     assert reduced.verdict == "holds"
@@ -52,6 +52,7 @@ def test_orbits_add_up_to_the_full_count(rms: int) -> None:
     assert reduced.distinct_states < TWO_PHASE_COUNTS[rms] / 20
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", [None, "hasty"])
 @pytest.mark.parametrize("rms", [2, 3, 4])
 def test_verdicts_and_depths_are_those_of_the_full_search(rms: int, variant: str | None) -> None:
@@ -113,6 +114,7 @@ def strike(s: Clocks, name: Id, dial: int) -> None:
     clock.hours += 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 def test_orbits_are_multisets_of_member_states(workers: int) -> None:
     """Levels are wide enough to be shared between workers; the count is plain combinatorics."""
@@ -186,6 +188,7 @@ def test_rejects_symmetry_with_the_interpreted_engine(golden: Any) -> None:
     golden(raised.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("culprit", ["transition", "invariant"])
 def test_rejects_an_asymmetric_domain(culprit: str) -> None:
     model = Model("lopsided", "clocks of which one is special", Size)
@@ -328,6 +331,7 @@ DECLARATIONS: dict[str, Callable[[Model[Size], Callable[[Clocks], bool]], Any]] 
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", ASYMMETRIC_PREDICATES)
 @pytest.mark.parametrize("declaration", DECLARATIONS)
 def test_rejects_an_asymmetric_function(declaration: str, predicate: str, golden) -> None:
@@ -371,12 +375,14 @@ def compare(program: Program, states: int) -> bool:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("examples", "states"), [(15, 50), (70, 700)], ids=["small", "large"])
 def test_reduced_search_matches_the_full_search_on_random_models(examples: int, states: int) -> None:
     assert any(run_examples(lambda program: compare(program, states), programs(), examples))
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("examples", "states"), [(15, 100), (40, 300)], ids=["small", "large"])
 def test_reduced_search_matches_the_full_search_from_an_asymmetric_state(examples: int, states: int) -> None:
     with_leader = programs().map(lambda program: replace(program, has_leader=True))

@@ -2,6 +2,8 @@
 
 from dataclasses import dataclass, field
 
+import pytest
+
 from tests.checker.agreement import agree, needs_core
 from zabcheck.checker import Model, Options, check, require
 from zabcheck.checker.dsl.proxy_classes import view_field, view_item
@@ -47,6 +49,7 @@ def make_model(is_even):
     return model
 
 
+@pytest.mark.slow
 @needs_core
 def test_views_give_the_same_search_in_fewer_evaluations():
     plain = make_model(lambda s: divides(s.left, 2) == divides(s.counters["right"], 2))

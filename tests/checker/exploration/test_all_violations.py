@@ -54,6 +54,7 @@ def make_counters() -> Model[Scope]:
     return model
 
 
+@pytest.mark.slow
 @needs_core
 def test_each_violation_has_its_shortest_trace() -> None:
     result = agree(make_counters(), Scope(), configurations=CONFIGURATIONS, all_violations=True)

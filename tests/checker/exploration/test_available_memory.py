@@ -58,6 +58,7 @@ SYSTEMS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_reads_the_least_limit_that_applies(tmp_path, system):
     groups, mounts, limits, expected = SYSTEMS[system]
@@ -74,6 +75,7 @@ def test_gate_takes_three_quarters(monkeypatch):
     assert compute_default_memory() == 300 * MIB
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("limit", [None, 1 << 45])
 def test_core_stops_at_the_available_memory_and_saves(monkeypatch, tmp_path, limit):

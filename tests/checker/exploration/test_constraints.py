@@ -64,6 +64,7 @@ def make_retry_model(*, fair: bool = True) -> Model[Scope]:
     return model
 
 
+@pytest.mark.slow
 @needs_core
 def test_states_outside_the_constraint_are_checked_but_not_expanded(golden: Any) -> None:
     model = make_retry_model()
@@ -77,6 +78,7 @@ def test_states_outside_the_constraint_are_checked_but_not_expanded(golden: Any)
     assert agree(model, Scope(), configurations=CONFIGURATIONS).properties["Fewer"].depth == 5
 
 
+@pytest.mark.slow
 @needs_core
 def test_liveness_cut_off_by_a_constraint_is_undecided() -> None:
     model = make_retry_model()

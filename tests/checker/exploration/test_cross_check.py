@@ -149,6 +149,7 @@ def raise_error(s, i):
     s.out = int(1 / (not is_plain(s)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [
@@ -170,6 +171,7 @@ def test_rejects_a_transition_that_differs(golden, step):
     golden(mask_line_numbers(error).replace(__file__, "model.py"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     "kind", ["invariant", "goal", "eventually", "recoverable", "step_property", "constraint"]
@@ -213,6 +215,7 @@ class Grid:
     a: Node = field(default_factory=Node)
 
 
+@pytest.mark.slow
 @needs_core
 def test_reaches_a_transition_that_is_enabled_only_in_deep_states():
     model = Model("grid", "46,656 states in 31 levels", Scope)
@@ -252,6 +255,7 @@ def read_the_original(s, i):
     s.out = node.x
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "state"),
     [
@@ -280,6 +284,7 @@ def test_rejects_another_difference_in_a_model_that_relies_on_copying(monkeypatc
     assert "after take(" in str(expect_rejection(make_model(share_then_differ)))
 
 
+@pytest.mark.slow
 def test_catches_a_lost_write(monkeypatch):
     write = DirectAccessor.write
     monkeypatch.setattr(
@@ -350,6 +355,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("step", FAULTS)
 def test_catches_a_fault_of_the_proxies(monkeypatch, step, engine):
@@ -359,6 +365,7 @@ def test_catches_a_fault_of_the_proxies(monkeypatch, step, engine):
     assert "transition 'take'" in str(expect_rejection(make_model(step, state=Store), engine))
 
 
+@pytest.mark.slow
 def test_catches_values_that_are_merged_although_they_differ(monkeypatch):
     @dataclass(frozen=True)
     class Proposal:
@@ -458,6 +465,7 @@ def iterate_over_a_frozenset(s, i):
     s.out = tuple(s.peers)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [
@@ -480,6 +488,7 @@ def test_initial_state_may_share_an_object_that_is_only_replaced():
     assert run_check(model).plain_evaluations == 10
 
 
+@pytest.mark.slow
 def test_ignores_an_error_beyond_the_first_violation():
     model = make_model(lambda s, i: require(s.steps < 2 or 1 // 0), lambda s: s.steps == 0)
     assert run_check(model).verdict == "violated"
@@ -497,6 +506,7 @@ def check_shipped_model(monkeypatch, name):
     assert result.plain_evaluations > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["peterson", "paxos", "raft", "lock"])
 def test_accepts_the_examples(monkeypatch, name):
     monkeypatch.setattr(cross_check, "BASE_WORK", cross_check.BASE_WORK // 10)
@@ -504,6 +514,17 @@ def test_accepts_the_examples(monkeypatch, name):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "zookeeper",
+    "fle",
+    "hanoi",
+    "peterson",
+    "philosophers",
+    "chang-roberts",
+    "ewd840",
+    "two-phase-commit",
+    "raft",
+)
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_accepts_a_larger_sample_of_every_shipped_model(monkeypatch, name):
     monkeypatch.setattr(cross_check, "BASE_WORK", cross_check.BASE_WORK * 5)
@@ -519,11 +540,13 @@ def test_covers_a_small_model_completely(engine):
     assert (result.distinct_states, result.plain_evaluations) == (21, 21 * 3)
 
 
+@pytest.mark.slow
 def test_skips_shipped_models():
     assert not any(has_user_code(shipped(name)) for name in MODEL_NAMES)
     assert check(shipped("hanoi")).plain_evaluations == 0
 
 
+@pytest.mark.slow
 @needs_core
 def test_sample_is_bounded_and_the_same_for_both_engines(monkeypatch):
     monkeypatch.setattr(cross_check, "BASE_WORK", 30_000)
@@ -574,6 +597,7 @@ def inv(s):
 """
 
 
+@pytest.mark.slow
 def test_command_line_reports_the_sample_and_exits_2_on_a_difference(tmp_path, capsys):
     path, report = tmp_path / "switch.py", tmp_path / "result.json"
     path.write_text(SOURCE)

@@ -42,6 +42,7 @@ def is_known_stall(state):
     return state.place == "known"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", pytest.param("native", marks=needs_core)])
 @pytest.mark.parametrize("name", ["Deadlock", "CanEnd", "Ends"])
 @pytest.mark.parametrize(

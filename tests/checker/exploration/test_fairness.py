@@ -87,6 +87,7 @@ KNOWN: dict[str, tuple[Model[Any], str]] = {
 }
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("case", KNOWN)
 def test_known_cases_have_the_expected_verdict(case: str) -> None:
@@ -142,6 +143,7 @@ EDGE_SETS = st.tuples(
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @needs_core
 @pytest.mark.parametrize("examples", [40, 150], ids=["small", "large"])
 def test_engines_match_the_oracle_on_random_graphs(examples: int) -> None:

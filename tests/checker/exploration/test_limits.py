@@ -31,12 +31,14 @@ def check_with_limits(
     return check(model, scope, options, engine=engine, variant=variant)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_search_without_limits_visits_every_level(engine: str) -> None:
     result = check_with_limits(TWO_PHASE_COMMIT, SCOPE, engine)
     assert (result.verdict, result.reason, result.states_by_depth) == ("holds", "", LEVELS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("depth", range(1, len(LEVELS) + 1))
 def test_depth_counts_levels_with_the_initial_state_as_the_first(engine: str, depth: int) -> None:
@@ -50,12 +52,14 @@ def test_depth_counts_levels_with_the_initial_state_as_the_first(engine: str, de
     assert "holds" not in verdicts(result).values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_unreached_depth_limit_has_no_effect(engine: str) -> None:
     result = check_with_limits(TWO_PHASE_COMMIT, SCOPE, engine, depth=len(LEVELS) + 1)
     assert (result.verdict, result.reason, result.states_by_depth) == ("holds", "", LEVELS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("states", [1, 2, 100, 1_000, 1_500])
 def test_state_limit_stops_the_search(engine: str, states: int) -> None:
@@ -71,6 +75,7 @@ def test_state_limit_stops_the_search(engine: str, states: int) -> None:
     assert "holds" not in verdicts(result).values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_unreached_state_limit_has_no_effect(engine: str) -> None:
     assert check_with_limits(TWO_PHASE_COMMIT, SCOPE, engine, states=sum(LEVELS) + 1).verdict == "holds"
@@ -123,6 +128,7 @@ def negative(s: Number) -> bool:
     return s.n < 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("seconds", [0, 0.05])
 def test_time_limit_stops_the_search(engine: str, seconds: float) -> None:
@@ -143,6 +149,7 @@ def test_the_first_limit_that_is_reached_is_the_reason(engine: str) -> None:
     assert get_stop_reason(result) == StopReason(StopCause.DEPTH_LIMIT, 30)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_violation_within_the_limit_is_reported(engine: str) -> None:
     broken: dict[str, Any] = {"model": TWO_PHASE_COMMIT, "scope": SCOPE, "engine": engine, "variant": "hasty"}
@@ -153,6 +160,7 @@ def test_violation_within_the_limit_is_reported(engine: str) -> None:
     assert enough.properties["consistent"].depth == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_goal_is_undecided_until_its_level_is_reached(engine: str) -> None:
     levels = {
@@ -163,6 +171,7 @@ def test_goal_is_undecided_until_its_level_is_reached(engine: str) -> None:
     assert (levels[14].verdict, levels[14].depth) == ("reached", 14)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_goal_is_undecided_where_a_violation_ended_the_search(engine: str) -> None:
     options = Options(properties=("consistent", "all_committed"), cache=False)
@@ -209,7 +218,9 @@ LINUX = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="reads /
 @pytest.mark.slow
 @LINUX
 @needs_core
-@pytest.mark.parametrize(("store", "workers"), [("exact", 1), ("fingerprint", 2)])
+@pytest.mark.parametrize(
+    ("store", "workers"), [pytest.param("exact", 1, marks=pytest.mark.long), ("fingerprint", 2)]
+)
 def test_native_engine_stays_within_the_memory_limit(store: str, workers: int) -> None:
     """The search runs in a fresh process, whose peak does not include the test process's memory."""
     limit = 120 << 20
@@ -220,8 +231,8 @@ def test_native_engine_stays_within_the_memory_limit(store: str, workers: int) -
     assert peak <= limit
 
 
-@LINUX
 @pytest.mark.slow
+@LINUX
 def test_interpreted_engine_stays_within_the_memory_limit() -> None:
     *_, initial_peak = run_with_memory(1, "interpreted")
     limit = initial_peak + (3 << 20)
@@ -238,6 +249,7 @@ def test_rejects_a_memory_limit_below_the_minimum(golden) -> None:
     golden(re.sub(r"\d+M", "<size>", str(raised.value)))
 
 
+@pytest.mark.slow
 @needs_core
 def test_reported_minimum_memory_is_sufficient() -> None:
     with pytest.raises(UsageError) as raised:

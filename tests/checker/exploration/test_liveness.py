@@ -64,6 +64,7 @@ KNOWN: list[tuple[Model[Any], int, str | None, dict[str, int]]] = [
 NAMES = [f"{model.name} {size} {variant or ''}".strip() for model, size, variant, _ in KNOWN]
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(("model", "size", "variant", "violated"), KNOWN, ids=NAMES)
 def test_known_cases_have_the_expected_verdicts(
@@ -75,6 +76,7 @@ def test_known_cases_have_the_expected_verdicts(
     assert {p.verdict for name, p in result.properties.items() if name not in violated} <= {"holds"}
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(("model", "size", "variant", "violated"), KNOWN, ids=NAMES)
 def test_each_counterexample_is_a_valid_lasso(
@@ -297,7 +299,7 @@ def test_partial_search_leaves_liveness_undecided(engine: str, limits: Limits) -
 
 @pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("megabytes", [28, 60])
+@pytest.mark.parametrize("megabytes", [pytest.param(28, marks=pytest.mark.long), 60])
 def test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit(megabytes: int) -> None:
     """The search fits in each limit, and the graph's edges do not."""
     program = f"from {__name__} import turn_within; turn_within({megabytes})"
@@ -344,6 +346,7 @@ def make_odometer() -> Model[Any]:
     return model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_interrupt_while_building_the_graph_leaves_liveness_undecided(engine: str) -> None:
     def listen(progress: Progress) -> None:
@@ -358,6 +361,7 @@ def test_interrupt_while_building_the_graph_leaves_liveness_undecided(engine: st
     assert "few_digits" not in result.properties or result.properties["few_digits"].verdict == "holds"
 
 
+@pytest.mark.slow
 @needs_core
 def test_progress_gives_the_built_share_of_the_graph(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zabcheck.checker.native_engine.liveness_graph.POLL_INTERVAL", 0.0)
@@ -381,6 +385,7 @@ def test_liveness_can_be_skipped(golden: Any, engine: str) -> None:
     golden(raised.value)
 
 
+@pytest.mark.slow
 @needs_core
 def test_safety_violation_preempts_liveness() -> None:
     result = agree(liveness_protocols.peterson, Scope(bug=True))
@@ -411,6 +416,7 @@ def make_symmetric_model() -> Model[Any]:
     return model
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("rms", [2, 4, 5])
@@ -436,6 +442,7 @@ def test_recovery_is_decided_with_symmetry(golden: Any, rms: int, workers: int) 
 # -- cache and checkpoints --
 
 
+@pytest.mark.slow
 @needs_core
 def test_cached_tables_and_checkpoints_give_the_same_liveness_result(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -458,6 +465,7 @@ NO_LEVEL = 10**9
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @needs_core
 @pytest.mark.parametrize(("examples", "states"), [(20, 60), (40, 1_000)], ids=["small", "large"])
 def test_engines_agree_on_random_models(examples: int, states: int) -> None:
@@ -474,6 +482,7 @@ def test_engines_agree_on_random_models(examples: int, states: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @needs_core
 @pytest.mark.parametrize(("examples", "states"), [(20, 100), (40, 300)], ids=["small", "large"])
 def test_symmetry_preserves_recovery_on_random_models(examples: int, states: int) -> None:
@@ -494,6 +503,7 @@ def test_symmetry_preserves_recovery_on_random_models(examples: int, states: int
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("examples", "states"), [(50, 40), (80, 100)], ids=["small", "large"])
 def test_interpreter_matches_the_oracle_on_random_models(examples: int, states: int) -> None:
     def compare(program: Program) -> set[bool]:

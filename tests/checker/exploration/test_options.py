@@ -47,6 +47,7 @@ def test_rejects_invalid_options(golden: Any, case: str, engine: str) -> None:
     assert "\n" not in str(raised.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_state_limit_of_zero_is_incomplete(engine: str) -> None:
     options = Options(limits=Limits(states=0), cache=False)

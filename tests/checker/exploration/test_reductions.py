@@ -23,6 +23,7 @@ model.{kind}(name="elected")(lambda s: s.leader == 1)
 CHOICE = "choose((True, False))"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "succeeds", "failure", "kind", "verdict"),
     [
@@ -56,6 +57,7 @@ def test_an_unfair_choice_does_not_block_other_transitions(tmp_path):
     assert check_source(tmp_path, source + "model.eventually(name='p')(lambda s: s.x > 0)").verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "target", "options", "verdict", "outcome"),
     [

@@ -70,6 +70,7 @@ def test_stuttering_steps_are_allowed() -> None:
     assert (result.distinct_states, result.remarks) == (6, ())
 
 
+@pytest.mark.slow
 def test_forbidden_step_is_described(golden: Any) -> None:
     trace = agree(make_clock(scope=lambda _: Scope(4)), Scope(3)).counterexample
     assert trace is not None
@@ -84,6 +85,7 @@ def test_forbidden_initial_state_is_described(golden: Any) -> None:
     golden(trace.clause)
 
 
+@pytest.mark.slow
 def test_constant_mapping_is_reported_as_vacuous(golden: Any) -> None:
     result = agree(make_clock(mapping=lambda s, scope: Hours(scope, {"hour": Hand()})), Scope(3))
     golden(result.remarks[0])
@@ -96,6 +98,7 @@ def test_rejects_a_mapping_that_returns_another_type(golden: Any, result: object
     golden(mask_line_numbers(raised.value))
 
 
+@pytest.mark.slow
 def test_step_property_sees_fields_that_it_reads_only_in_later_states() -> None:
     """At first the property reads only the minute, so the hour hand's early steps seem irrelevant to it."""
     model = Model("late", "two hands that move apart", Scope)

@@ -117,6 +117,7 @@ def test_assertion_checked_only_by_disabled_steps_is_vacuous(golden: Any) -> Non
     golden(agree(model, Scope()).remarks)
 
 
+@pytest.mark.slow
 @needs_core
 def test_cached_tables_record_which_assertions_were_checked(
     tmp_path: Any, monkeypatch: pytest.MonkeyPatch
@@ -160,6 +161,7 @@ def test_remarks_list_unchecked_properties_by_reason(golden: Any, engine: str) -
     golden(result.remarks)
 
 
+@pytest.mark.slow
 @needs_core
 def test_liveness_excluded_by_symmetry_makes_the_verdict_incomplete() -> None:
     """The verdict is definite only if that property is deselected or another one is violated."""

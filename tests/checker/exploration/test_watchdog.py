@@ -73,11 +73,13 @@ ENDLESS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ENDLESS)
 def test_preempts_endless_code(name):
     assert run(ENDLESS[name]) == TIMED_OUT
 
 
+@pytest.mark.slow
 def test_repeated_preemption_lets_library_code_clean_up(monkeypatch):
     monkeypatch.setattr("zabcheck.checker.exploration.watchdog.RETRY_INTERVAL", BRIEF.seconds)
     monkeypatch.setattr("zabcheck.checker.exploration.watchdog.TICK_INTERVAL", 0.002)
@@ -108,6 +110,7 @@ def spin_in_gc_callback():
     gc.collect(0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("finalize", [spin_in_weakref_callback, spin_in_del, spin_in_gc_callback])
 def test_preemption_that_python_discards_is_silent_and_repeated(monkeypatch, finalize):
     printed = []
@@ -135,6 +138,7 @@ def test_passes_on_results_and_errors():
         run(lambda: bytes(2**60), Limits(seconds=600))
 
 
+@pytest.mark.slow
 def test_restores_the_state_of_the_process():
     def capture():
         return (
@@ -167,6 +171,7 @@ def test_only_the_innermost_call_is_stopped():
     assert outer == [TIMED_OUT, "continued"]
 
 
+@pytest.mark.slow
 def test_deferred_block_runs_to_its_end():
     finished = []
 
@@ -181,6 +186,7 @@ def test_deferred_block_runs_to_its_end():
     assert finished
 
 
+@pytest.mark.slow
 def test_requested_stop_needs_no_limit():
     def work():
         request_stop()
@@ -195,6 +201,7 @@ def grow():
         blocks.append(b"x" * 50_000)
 
 
+@pytest.mark.slow
 @LINUX
 @pytest.mark.parametrize("work", [grow, lambda: b"x" * 2**33], ids=["gradually", "at once"])
 def test_enforces_the_memory_limit(work):

@@ -28,10 +28,10 @@ from zabcheck.checker import Limits, Model, choose, require
 if TYPE_CHECKING:
     from pathlib import Path
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("None-5")
 @pytest.mark.parametrize("rms", [1, 3, 5])
 @pytest.mark.parametrize("variant", [None, "hasty"])
 def test_two_phase_commit_is_the_same_in_both_engines(rms: int, variant: str | None) -> None:
@@ -42,7 +42,9 @@ def test_two_phase_commit_is_the_same_in_both_engines(rms: int, variant: str | N
         assert result.distinct_states == TWO_PHASE_COUNTS[rms]
 
 
-@pytest.mark.parametrize("rms", [6, *(pytest.param(rms, marks=pytest.mark.slow) for rms in (7, 8))])
+@pytest.mark.parametrize(
+    "rms", [6, pytest.param(7, marks=pytest.mark.long), pytest.param(8, marks=pytest.mark.long)]
+)
 def test_two_phase_commit_matches_published_state_counts(rms: int) -> None:
     results = [
         native(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=rms), workers=workers, store=store)
@@ -81,7 +83,6 @@ def test_small_protocols_have_the_expected_verdicts_and_counts(
     assert sum(fired(result).values()) == steps
 
 
-@pytest.mark.slow
 def test_masks_span_several_words() -> None:
     n = 70
     result = agree(protocols.switches, protocols.Scope(n), configurations=((1, "fingerprint"), (2, "exact")))
@@ -96,7 +97,6 @@ class Point:
     moves: int = 0
 
 
-@pytest.mark.slow
 def test_choices_of_one_batch_keep_their_own_branches() -> None:
     """Each state has two choices of its own width. One also has more branches than a batch may fire."""
     n = 70
@@ -141,8 +141,7 @@ def test_levels_shared_between_workers_have_exact_sizes(
     assert result.properties["all_nines"].depth == 9 * wheels + 1
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("symmetry", [False, True])
+@pytest.mark.parametrize("symmetry", [pytest.param(False, marks=pytest.mark.long), True])
 def test_resumes_with_every_store_and_worker_count(tmp_path: Path, symmetry: bool) -> None:  # noqa: FBT001
     scope = TWO_PHASE_COMMIT.scope(rms=5)
     for workers, store in CONFIGURATIONS[:: 2 if symmetry else 1]:
@@ -159,7 +158,7 @@ def test_resumes_with_every_store_and_worker_count(tmp_path: Path, symmetry: boo
         assert facts(native(TWO_PHASE_COMMIT, scope, resume=path, **options)) == facts(uninterrupted)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(
     ("examples", "states", "configurations"),
     [(20, 150, ((1, "fingerprint"), (2, "exact"))), (60, 2_000, CONFIGURATIONS)],

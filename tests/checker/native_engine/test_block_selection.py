@@ -33,7 +33,11 @@ def test_records_that_change_together_share_a_block() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("workers", "store"), CONFIGURATIONS)
-@pytest.mark.parametrize("min_rows", [0, block_selection.MIN_WASTEFUL_ROWS], ids=["undone", "kept"])
+@pytest.mark.parametrize(
+    "min_rows",
+    [pytest.param(0, marks=pytest.mark.long), block_selection.MIN_WASTEFUL_ROWS],
+    ids=["undone", "kept"],
+)
 def test_block_selection_does_not_change_the_result(
     workers: int, store: str, min_rows: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -66,7 +70,7 @@ def test_block_selection_does_not_change_the_result(
 @pytest.mark.slow
 @pytest.mark.parametrize("narrowed", [7], indirect=True)
 @pytest.mark.usefixtures("narrowed")
-@pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.parametrize("workers", [1, pytest.param(2, marks=pytest.mark.long)])
 def test_a_compact_table_grows_and_is_resumed(workers: int, tmp_path: Path) -> None:
     model, file, states = TWO_PHASE_COMMIT, tmp_path / "search", TWO_PHASE_COUNTS[8]
     native(model, model.scope(8), workers=workers, checkpoint=file, limits=Limits(states=600_000))

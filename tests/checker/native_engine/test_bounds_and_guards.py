@@ -78,6 +78,7 @@ def test_symmetry_rejects_a_bound_where_another_id_has_a_guard(bounded, form):
             check(make_lock(bounded, form), None, Options(symmetry=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize(("bounded", "verdict"), [(NODES, "holds"), ((), "violated")])
 def test_symmetry_accepts_a_bound_or_a_guard_for_all_ids(bounded, verdict, form):
@@ -92,6 +93,7 @@ def test_a_lopsided_bound_matters_to_liveness_but_not_to_an_invariant():
         native(model, None, symmetry=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("bounded", LOPSIDED, ids=str)
 def test_a_checkpoint_does_not_hide_a_lopsided_bound(tmp_path, bounded, form):
@@ -100,6 +102,7 @@ def test_a_checkpoint_does_not_hide_a_lopsided_bound(tmp_path, bounded, form):
         check(make_lock(bounded, form), None, Options(symmetry=True, resume=tmp_path / "search"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [False, True])
 @pytest.mark.parametrize("form", FORMS)
 def test_a_checkpoint_resumes_unless_its_bounds_have_become_guards(tmp_path, form, symmetry):

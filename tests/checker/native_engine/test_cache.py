@@ -98,6 +98,7 @@ def load_source(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[...
     return load
 
 
+@pytest.mark.slow
 def test_second_run_has_no_misses(own_cache: Path) -> None:
     first, second = check_with_cache(TWO_PHASE_COMMIT, SCOPE), check_with_cache(TWO_PHASE_COMMIT, SCOPE)
     assert first.evaluations > 100
@@ -111,11 +112,13 @@ def test_no_cache_option_writes_no_files(own_cache: Path) -> None:
     assert list_cache_files(own_cache) == []
 
 
+@pytest.mark.slow
 def test_tables_are_reused_across_stores_and_workers() -> None:
     check_with_cache(TWO_PHASE_COMMIT, SCOPE)
     assert check_with_cache(TWO_PHASE_COMMIT, SCOPE, store="exact", workers=2).evaluations == 0
 
 
+@pytest.mark.slow
 def test_check_reuses_tables_from_an_incomplete_run() -> None:
     partial = check_with_cache(TWO_PHASE_COMMIT, SCOPE, limits=Limits(depth=8))
     second, uncached = check_with_cache(TWO_PHASE_COMMIT, SCOPE), native(TWO_PHASE_COMMIT, SCOPE)
@@ -124,11 +127,13 @@ def test_check_reuses_tables_from_an_incomplete_run() -> None:
     assert facts(second) == facts(uncached)
 
 
+@pytest.mark.slow
 def test_cached_tables_give_the_same_counterexample() -> None:
     first, second = (check_with_cache(TWO_PHASE_COMMIT, SCOPE, variant="hasty") for _ in range(2))
     assert first.counterexample == second.counterexample is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "query",
     [
@@ -183,6 +188,7 @@ def test_edit_of_a_transitive_import_takes_effect(
     assert results == [(6, True), (10, True), (6, True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["zab", "zookeeper"])
 def test_second_run_of_a_shipped_model_has_no_misses(name: str) -> None:
     model = models()[name]
@@ -197,6 +203,7 @@ def make_key(name, **bounds):
     return make_table_key(Problem(model, model.scope(**bounds), Options()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
     before = make_key(name)
@@ -204,6 +211,7 @@ def test_a_shipped_model_has_a_key_that_a_search_leaves_unchanged(name):
     assert make_key(name) == before is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "target", "value"),
     [
@@ -220,6 +228,7 @@ def test_patching_a_shipped_model_invalidates_its_tables(monkeypatch, name, targ
     assert make_key(name) != before
 
 
+@pytest.mark.slow
 def test_a_patched_guard_changes_the_verdict(monkeypatch):
     assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
     monkeypatch.setattr(two_phase_commit, "require", lambda _: None)
@@ -230,11 +239,13 @@ def test_a_users_class_in_the_scope_disables_the_cache():
     assert make_key("zab", rules=type("Rules", (Rules,), {})()) is None
 
 
+@pytest.mark.slow
 def test_editing_the_package_after_its_import_disables_the_cache(monkeypatch):
     monkeypatch.setattr("zabcheck.IMPORTED_AT_NS", 0)
     assert make_key("zab") is None
 
 
+@pytest.mark.slow
 def test_patched_kazoo_code_is_run_again(load_source, monkeypatch):
     source = """
 from zabcheck.model_loader import load_model
@@ -394,6 +405,8 @@ def run_script(path: Path, seed: int, depth: int) -> list[str]:
     return process.stdout.split()
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("seeds", [(2, 1), (2, 3, 1, 2)], ids=["small", "large"])
 def test_result_is_independent_of_earlier_runs_with_other_hash_seeds(tmp_path: Path, seeds) -> None:
     path = tmp_path / "sets.py"
@@ -404,6 +417,7 @@ def test_result_is_independent_of_earlier_runs_with_other_hash_seeds(tmp_path: P
     assert results[0][0] == "violated"
 
 
+@pytest.mark.slow
 def test_tables_are_reused_by_another_process():
     command = [sys.executable, "-m", "zabcheck", "check", "two-phase-commit", "--json", "-"]
     first, second = (json.loads(subprocess.check_output(command)) for _ in range(2))
@@ -414,6 +428,7 @@ def test_tables_are_reused_by_another_process():
 # Invalid cache entries.
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offset", [0, 31, 32, 33, 100, -1])
 def test_a_damaged_table_is_ignored_and_replaced(own_cache: Path, offset: int) -> None:
     check_with_cache(TWO_PHASE_COMMIT, SCOPE)
@@ -427,6 +442,7 @@ def test_a_damaged_table_is_ignored_and_replaced(own_cache: Path, offset: int) -
     assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).evaluations == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("content", [b"", b"\0" * 31, b"\0" * 64, b"hello"], ids=str)
 def test_garbage_in_a_cache_entry_is_ignored(own_cache: Path, content: bytes) -> None:
     check_with_cache(TWO_PHASE_COMMIT, SCOPE)
@@ -435,6 +451,7 @@ def test_garbage_in_a_cache_entry_is_ignored(own_cache: Path, content: bytes) ->
     assert check_with_cache(TWO_PHASE_COMMIT, SCOPE).verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("content", [1, (1, 2, 3), ([], "x", 1), {"a": 1}], ids=str)
 def test_entry_with_valid_checksum_and_wrong_content_is_ignored(own_cache: Path, content: object) -> None:
     check_with_cache(TWO_PHASE_COMMIT, SCOPE)
@@ -463,6 +480,7 @@ class CommandPickle:
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["Popen", "subprocess.Popen"], ids=["class imported", "class of a module imported"]
 )
@@ -482,6 +500,7 @@ def test_a_table_cannot_run_commands(own_cache, tmp_path, monkeypatch, name):
     assert not mark.exists()
 
 
+@pytest.mark.slow
 def test_unwritable_cache_does_not_fail_the_check(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "file").write_text("in the way", encoding="utf-8")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "file"))

@@ -150,6 +150,7 @@ def test_resumes_after_a_depth_limit(tmp_path: Path, store: str, depth: int) -> 
     assert facts(again) == facts(whole)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["zab", "zookeeper"])
 def test_resumes_a_shipped_model(tmp_path: Path, name: str) -> None:
     model = models()[name]
@@ -161,7 +162,9 @@ def test_resumes_a_shipped_model(tmp_path: Path, name: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workers", "store"), [(1, "fingerprint"), (2, "exact")])
+@pytest.mark.parametrize(
+    ("workers", "store"), [pytest.param(1, "fingerprint", marks=pytest.mark.long), (2, "exact")]
+)
 def test_resumes_after_repeated_interruptions(tmp_path: Path, workers: int, store: str) -> None:
     whole = run_uninterrupted()
     limits = [Limits(states=states) for states in range(100, 1_290, 290)]
@@ -172,6 +175,7 @@ def test_resumes_after_repeated_interruptions(tmp_path: Path, workers: int, stor
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("exact-Scope(maximum=5, step=99, sum=11)")
 @pytest.mark.parametrize("scope", [Scope(step=11), Scope(sum=11), Scope(step=10, sum=10)], ids=str)
 @pytest.mark.parametrize("store", STORES)
 def test_resumed_search_reports_the_same_counterexample(tmp_path: Path, scope: Scope, store: str) -> None:
@@ -185,7 +189,10 @@ def test_resumed_search_reports_the_same_counterexample(tmp_path: Path, scope: S
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("workers", "store", "stride"), [(1, "exact", 41), (2, "fingerprint", 79)])
+@pytest.mark.parametrize(
+    ("workers", "store", "stride"),
+    [(1, "exact", 41), pytest.param(2, "fingerprint", 79, marks=pytest.mark.long)],
+)
 def test_resumes_after_a_stop_by_the_progress_listener(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, workers: int, store: str, stride: int
 ) -> None:
@@ -222,6 +229,7 @@ def test_resumes_with_symmetry(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("exact")
 @pytest.mark.parametrize("store", STORES)
 def test_resumes_within_a_level_shared_between_workers(tmp_path: Path, store: str) -> None:
     scope, path = protocols.Scope(6), tmp_path / "checkpoint"
@@ -231,6 +239,7 @@ def test_resumes_within_a_level_shared_between_workers(tmp_path: Path, store: st
     assert facts(native(protocols.odometer, scope, resume=path, **options)) == facts(whole)
 
 
+@pytest.mark.slow
 def test_resumes_with_a_different_worker_count(tmp_path: Path) -> None:
     path = tmp_path / "checkpoint"
     native(numbers, Scope(), workers=1, checkpoint=path, limits=Limits(states=650))
@@ -243,6 +252,7 @@ def test_a_finished_search_leaves_no_checkpoint(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_resumed_search_repeats_no_evaluation(tmp_path: Path) -> None:
     path = tmp_path / "checkpoint"
     whole = native(numbers, Scope())
@@ -330,6 +340,7 @@ def test_truncation_is_detected_at_any_offset(tmp_path: Path, valid_checkpoint: 
     golden("\n".join(sorted(messages)))
 
 
+@pytest.mark.slow
 def test_appended_bytes_are_detected(tmp_path: Path, valid_checkpoint: bytes, golden) -> None:
     path = tmp_path / "checkpoint"
     path.write_bytes(valid_checkpoint + b"\0")
@@ -361,6 +372,7 @@ OTHER_QUERIES: dict[str, dict[str, Any]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("difference", OTHER_QUERIES)
 def test_rejects_a_checkpoint_of_another_query(
     tmp_path: Path, valid_checkpoint: bytes, difference: str, golden

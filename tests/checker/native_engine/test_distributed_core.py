@@ -74,6 +74,7 @@ def early_selection(monkeypatch):
     monkeypatch.setattr(owner_selection, "MAX_IMBALANCE", 3)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 @pytest.mark.parametrize(("size", "store", "workers"), [(2, "fingerprint", 2), (3, "exact", 1)])
 def test_owner_blocks_keep_the_result_and_save_bytes(monkeypatch, size, store, workers):
@@ -88,6 +89,7 @@ def test_owner_blocks_keep_the_result_and_save_bytes(monkeypatch, size, store, w
     assert world.sent_bytes < 0.8 * plain.sent_bytes
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 def test_goals_that_were_reached_before_the_owners_changed_keep_their_depth():
     result, world = on_ranks(2, ZAB, SCOPE, liveness=False)
@@ -95,6 +97,7 @@ def test_goals_that_were_reached_before_the_owners_changed_keep_their_depth():
     assert facts(result) == facts(native(ZAB, SCOPE, liveness=False))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 def test_the_fingerprint_decides_again_if_the_ranks_are_unbalanced(monkeypatch):
     monkeypatch.setattr(owner_selection, "MAX_IMBALANCE", 1.0001)
@@ -103,6 +106,7 @@ def test_the_fingerprint_decides_again_if_the_ranks_are_unbalanced(monkeypatch):
     assert facts(result) == facts(native(TWO_PHASE_COMMIT, SMALL))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 def test_owners_survive_the_undoing_of_merged_blocks(monkeypatch):
     monkeypatch.setattr(block_selection, "has_too_many_rows", lambda _rows, states: states > 20_000)
@@ -111,6 +115,7 @@ def test_owners_survive_the_undoing_of_merged_blocks(monkeypatch):
     assert facts(result) == facts(native(ZAB, SCOPE, liveness=False))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 @pytest.mark.parametrize("store", STORES)
 def test_a_checkpoint_keeps_the_owners(tmp_path, store):
@@ -122,6 +127,7 @@ def test_a_checkpoint_keeps_the_owners(tmp_path, store):
     assert facts(result) == facts(native(TWO_PHASE_COMMIT, SMALL))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("early_selection")
 def test_a_shard_is_refused_with_other_owners(tmp_path, monkeypatch):
     path = tmp_path / "search"
@@ -135,6 +141,7 @@ def skip_owner_blocks(world, core_id, method, arguments):
     return None if method == "set_owner_blocks" else world.call_all(core_id, method, arguments)[0]
 
 
+@pytest.mark.slow
 def test_a_distributed_checkpoint_of_53db6445_resumes(tmp_path):
     """That release wrote it with ``mpirun -n 2 zabcheck check zab --servers 2 --no-liveness --max-depth 12``."""
     with tarfile.open(
@@ -150,6 +157,7 @@ def test_a_distributed_checkpoint_of_53db6445_resumes(tmp_path):
     assert facts(result) == expected
 
 
+@pytest.mark.slow
 def test_a_message_holds_a_state_once():
     @dataclass
     class Ways:
@@ -180,6 +188,7 @@ def test_a_message_holds_a_state_once():
     assert second.sent_bytes == first.sent_bytes
 
 
+@pytest.mark.slow
 def test_a_damaged_message_is_refused_or_holds_known_rows():
     _, world = on_ranks(2, TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(4))
     generator, refused = random.Random(0), 0

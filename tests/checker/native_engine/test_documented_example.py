@@ -22,6 +22,7 @@ def model(tmp_path):
     return load_model(tmp_path / "pipeline.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "states", "evaluations"), [(2, 10, 21), (50, 23_426, 4_029)])
 def test_state_and_evaluation_counts_match_the_page(model, limit, states, evaluations):
     result = native(model, model.scope(limit))

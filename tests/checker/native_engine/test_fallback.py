@@ -144,6 +144,7 @@ def clock(monkeypatch):
     return clock
 
 
+@pytest.mark.slow
 def test_falls_back_if_the_interpreter_is_much_faster(clock, golden):
     clock.state_cost, reports = 0.1, []
     result = check(clockwork, Scope(), Options(on_progress=reports.append))
@@ -155,6 +156,7 @@ def test_falls_back_if_the_interpreter_is_much_faster(clock, golden):
     golden(mask_line_numbers(remark.replace(__file__, "model.py")))
 
 
+@pytest.mark.slow
 def test_misses_of_a_shipped_model_are_not_announced(clock, monkeypatch):
     monkeypatch.setattr(tick, "__module__", "zabcheck.model.clockwork")
     clock.state_cost, reports = 0.1, []
@@ -163,6 +165,7 @@ def test_misses_of_a_shipped_model_are_not_announced(clock, monkeypatch):
     assert "ticks" in result.transitions["tick"].advice
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state_cost", [0.3, 1, 5])
 def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
     clock.state_cost = state_cost
@@ -171,6 +174,7 @@ def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
     assert 0 < clock() - clock.misses < 0.05 * clock.misses
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("start", [0, 10, 30, 90, 400, 1200])
 def test_timing_noise_does_not_prevent_the_fallback(start, clock):
     clock.state_cost, clock.slowdown = 0.17, lambda state: 3 if start < state <= start + 20 else 1
@@ -179,6 +183,7 @@ def test_timing_noise_does_not_prevent_the_fallback(start, clock):
     assert clock() < 0.5 * result.distinct_states
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("length", "state_cost"), [(450, 0.28), (450, 0.9), (900, 0.28), (6000, 0.28)])
 def test_failed_probes_waste_little(length, state_cost, clock):
     clock.state_cost = state_cost
@@ -186,6 +191,7 @@ def test_failed_probes_waste_little(length, state_cost, clock):
     assert 0 < clock.trial_time < min(0.05 * length, 25)
 
 
+@pytest.mark.slow
 def test_probe_ends_among_many_initial_states():
     model = Model("counters", "many initial states", Scope)
     model.initial(lambda scope: (State(scope, {0: 0}, ticks) for ticks in range(scope.length)))
@@ -198,12 +204,14 @@ def test_probe_ends_among_many_initial_states():
     assert not loss.value.is_close
 
 
+@pytest.mark.slow
 def test_trial_continues_if_both_engines_slow_down(clock):
     clock.state_cost = 0.1
     clock.slowdown = clock.window_cost = lambda state: 0.02 * state
     assert check(clockwork, Scope()).engine == "interpreted"
 
 
+@pytest.mark.slow
 def test_trial_ends_if_only_the_interpreter_slows_down(clock):
     clock.state_cost, clock.slowdown = 0.1, lambda state: 50 if state > 200 else 1
     clock.window_cost = lambda _: 0.1
@@ -212,12 +220,14 @@ def test_trial_ends_if_only_the_interpreter_slows_down(clock):
     assert 200 < clock.interpreted_states < 210
 
 
+@pytest.mark.slow
 def test_trial_finishes_a_last_level_without_new_states(clock):
     clock.state_cost = 0.2
     result = check(words, Scope(length=10))
     assert (result.engine, result.distinct_states) == ("interpreted", 2**11 - 1)
 
 
+@pytest.mark.slow
 def test_returns_to_the_native_engine_when_misses_stop(clock):
     clock.state_cost, scope = 0.2, Scope(length=400, dials=7)
     result = check(clockwork, scope)
@@ -226,6 +236,7 @@ def test_returns_to_the_native_engine_when_misses_stop(clock):
     assert clock() < 1.3 * clock.misses
 
 
+@pytest.mark.slow
 def test_single_slow_sample_causes_no_fallback(clock, monkeypatch):
     from zabcheck.checker.native_engine.session import NativeSession  # noqa: PLC0415 - needs the core
 
@@ -252,12 +263,14 @@ def test_interrupted_trial_reports_the_engine_that_got_further(clock, monkeypatc
     assert result.distinct_states >= 100
 
 
+@pytest.mark.slow
 def test_no_fallback_if_the_query_requires_the_native_engine(tmp_path, clock):
     assert native(clockwork, Scope(500)).engine == "native"
     part = check(clockwork, Scope(), Options(checkpoint=tmp_path / "file", limits=Limits(states=500)))
     assert (part.engine, part.verdict, clock.interpreted_states) == ("native", "incomplete", 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [TWO_PHASE_COMMIT, protocols.odometer])
 def test_no_fallback_while_the_miss_rate_falls(model):
     scope = model.scope(rms=6) if model is TWO_PHASE_COMMIT else protocols.Scope(5)
@@ -271,6 +284,7 @@ def get_note(predicate, kind="invariant"):
     return note
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", forms.LOOPING, ids=lambda function: function.__name__)
 def test_hint_names_the_loop_and_the_rewrite(predicate):
     note = get_note(predicate)
@@ -279,6 +293,7 @@ def test_hint_names_the_loop_and_the_rewrite(predicate):
     assert "@model.invariant(over=" in note
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("predicate", forms.AGGREGATING, ids=lambda function: function.__name__)
 def test_hint_suggests_no_rewrite_for_an_aggregate(predicate):
     note = get_note(predicate)
@@ -286,6 +301,7 @@ def test_hint_suggests_no_rewrite_for_an_aggregate(predicate):
     assert "over=" not in note
 
 
+@pytest.mark.slow
 def test_hint_for_a_goal_is_shown_during_the_search(monkeypatch, golden):
     monkeypatch.setattr("zabcheck.checker.exploration.problem.POLL_INTERVAL", 0)
     reports = []

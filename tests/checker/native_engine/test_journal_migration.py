@@ -14,7 +14,7 @@ from zabcheck.checker import Model, SetOf, require
 if TYPE_CHECKING:
     from zabcheck.checker.result import Progress
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
 @pytest.fixture

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import Progress
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 TWO_PHASE_COMMIT = shipped("two-phase-commit")
 SCOPE = TWO_PHASE_COMMIT.scope(rms=5)

@@ -11,7 +11,7 @@ from zabcheck.checker import Limits, Model, _core, choose, option, require, requ
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.native_engine import bfs, block_selection, liveness_graph, state_storage
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
 @dataclass(frozen=True)

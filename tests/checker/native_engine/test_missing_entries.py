@@ -36,6 +36,7 @@ def make_model(step):
     return model
 
 
+@pytest.mark.slow
 def test_a_transition_runs_for_new_paths_and_not_for_new_values(monkeypatch):
     def step(s: Wire) -> None:
         if choose((False, True)):

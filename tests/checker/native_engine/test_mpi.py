@@ -34,6 +34,7 @@ def mpirun(ranks: int, *arguments: str | Path) -> subprocess.CompletedProcess[st
     )
 
 
+@pytest.mark.long_except("two_phase_commit-2")
 @pytest.mark.parametrize(
     ("scenario", "ranks"),
     [
@@ -83,7 +84,7 @@ def test_sigterm_to_every_rank_saves_the_search(tmp_path: Path) -> None:
     assert json.loads(resumed.stdout)["distinct_states"] > 1000
 
 
-@pytest.mark.parametrize("rank", ["0", "1"])
+@pytest.mark.parametrize("rank", [pytest.param("0", marks=pytest.mark.long), "1"])
 def test_an_error_during_an_exchange_ends_the_job(rank: str) -> None:
     process = mpirun(2, "tests.checker.on_ranks", "fail_to_receive", rank)
     assert (process.returncode, process.stderr.count(f"rank {rank} cannot exchange states")) == (3, 1)

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from zabcheck.checker import CheckResult
     from zabcheck.checker.result import Progress
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 ENGINE = "zabcheck.checker.native_engine"
 LIMITS = Limits(seconds=10**6, memory=1 << 45)
@@ -134,17 +134,16 @@ def list_notes(result: CheckResult) -> list[NoteKind]:
     return [note.kind for note in result.search_notes]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stop", "polls", "options"),
     [
-        ("time", "every", {"symmetry": True}),
-        ("time", "first", {}),
-        ("interrupt", "first", {"symmetry": True}),
+        pytest.param("time", "every", {"symmetry": True}, marks=pytest.mark.long),
+        pytest.param("time", "first", {}, marks=pytest.mark.long),
+        pytest.param("interrupt", "first", {"symmetry": True}, marks=pytest.mark.long),
         ("interrupt", "first", {"store": "exact"}),
-        ("memory", "first", {"symmetry": True}),
-        ("memory", "every", {"store": "exact"}),
-        ("preemption", "every", {}),
+        pytest.param("memory", "first", {"symmetry": True}, marks=pytest.mark.long),
+        pytest.param("memory", "every", {"store": "exact"}, marks=pytest.mark.long),
+        pytest.param("preemption", "every", {}, marks=pytest.mark.long),
     ],
     ids=str,
 )
@@ -166,7 +165,7 @@ def test_stops_in_every_phase_and_resumes(
     assert stop == "preemption" or notes >= {NoteKind.CHECKPOINT_WRITTEN, NoteKind.RESTARTED}
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("time-first-True")
 @pytest.mark.parametrize(
     ("stop", "polls", "symmetry"),
     [
@@ -200,7 +199,7 @@ def cached_ledger(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("memory-first")
 @pytest.mark.parametrize(
     ("stop", "polls"),
     [("time", "first"), ("interrupt", "first"), ("memory", "first"), ("preemption", "every")],
@@ -218,7 +217,7 @@ def test_tables_that_are_cached_at_any_stop_can_be_loaded(
     assert min(evaluations) == 0 < max(evaluations)
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("time", "memory")
 @pytest.mark.usefixtures("cached_ledger")
 @pytest.mark.parametrize("stop", STOPS)
 def test_stops_while_loading_cached_tables(injector: Injector, stop: str) -> None:
@@ -246,8 +245,14 @@ def test_an_interrupt_while_loading_keeps_the_automatic_checkpoint(
     assert any("resuming" in remark for progress in injector.reports for remark in progress.remarks)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("stop", ["time", "interrupt", "preemption"])
+@pytest.mark.parametrize(
+    "stop",
+    [
+        pytest.param("time", marks=pytest.mark.long),
+        pytest.param("interrupt", marks=pytest.mark.long),
+        "preemption",
+    ],
+)
 def test_stops_around_the_fallback_to_the_interpreter(
     injector: Injector, monkeypatch: pytest.MonkeyPatch, stop: str
 ) -> None:

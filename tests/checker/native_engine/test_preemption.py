@@ -123,11 +123,21 @@ LARGE_SAMPLES = [
 ]
 
 
+@pytest.mark.slow
+@pytest.mark.long_except(
+    "layout changes-new-driver-3",
+    "layout changes-new-tables-3",
+    "symmetry-new-tables-3",
+    "exact store, two workers-new-tables-3",
+    "violation-new-tables-3",
+    "all violations-new-driver-3",
+    "all violations-new-tables-3",
+)
 @pytest.mark.parametrize(
     ("case", "origin", "traced", "samples"),
     [
         *product(CASES, ("new", "resumed"), FILES, [3]),
-        *(pytest.param(*row, 30, marks=pytest.mark.slow) for row in LARGE_SAMPLES),
+        *((*row, 30) for row in LARGE_SAMPLES),
     ],
 )
 def test_preempted_search_resumes_to_the_same_result(tmp_path, case, origin, traced, samples):
@@ -179,7 +189,15 @@ def fail_in_cleanup(_):
         raise ValueError
 
 
-@pytest.mark.parametrize("stop", [lambda _: preempt(), swallow_preemption, fail_in_cleanup])
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "stop",
+    [
+        pytest.param(lambda _: preempt(), marks=pytest.mark.long),
+        swallow_preemption,
+        pytest.param(fail_in_cleanup, marks=pytest.mark.long),
+    ],
+)
 def test_saves_the_search_whichever_step_is_preempted(tmp_path, stop):
     path, remaining = tmp_path / "search", math.inf
 
@@ -208,6 +226,7 @@ def test_saves_the_search_whichever_step_is_preempted(tmp_path, stop):
     assert len(set(saved_states)) > 2
 
 
+@pytest.mark.slow
 def test_keyboard_interrupt_saves_the_search_and_propagates(tmp_path):
     def interrupt(s):
         if s.x == 3:
@@ -220,6 +239,7 @@ def test_keyboard_interrupt_saves_the_search_and_propagates(tmp_path):
     assert facts(resumed) == facts(check(make_grid(), None, engine="native"))
 
 
+@pytest.mark.slow
 def test_saves_a_finished_search_whose_cross_check_is_preempted(tmp_path, monkeypatch):
     options = Options(properties=("audits_grow",))
     whole = check(ledger, None, options, engine="native")

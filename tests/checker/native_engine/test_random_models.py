@@ -15,8 +15,8 @@ from zabcheck.checker.dsl.declarations import PropertyKind
 EXAMPLES = 120
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 def test_random_protocols_vary() -> None:
     seen = Counter[str]()
     kinds = Counter[tuple[str, int]]()

@@ -14,7 +14,7 @@ from zabcheck.checker import Cell, Limits, Model, Options, check, choose, requir
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.model_loader import load_model
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 SOURCE = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text(encoding="utf-8")
 
@@ -130,7 +130,7 @@ def safe(s):
     return any(RULES["safe", name, getattr(s, name)] for name in RULES["order"]) or s.cell.view(classify) == 0
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("seeds", [15, 80], ids=["small", "large"])
 def test_random_changes_of_external_data_never_change_the_result(tmp_path, seeds):
     keys = [(kind, value) for kind in ("view", "effect") for value in range(5)]
@@ -153,7 +153,8 @@ def test_random_changes_of_external_data_never_change_the_result(tmp_path, seeds
 
 
 @pytest.mark.parametrize(
-    "name", ["raft", *(pytest.param(n, marks=pytest.mark.slow) for n in ("zab", "lock"))]
+    "name",
+    [pytest.param("raft", marks=pytest.mark.long), "zab", pytest.param("lock", marks=pytest.mark.long)],
 )
 def test_a_process_with_another_hash_seed_and_python_build_resumes(tmp_path, name):
     script = f"""

@@ -11,7 +11,7 @@ from tests.checker.agreement import CONFIGURATIONS, agree, native, needs_core
 from tests.checker.protocols import Scope, people
 from zabcheck.checker import Channel, Model, require
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
 @dataclass

@@ -52,11 +52,13 @@ def receive(s):
     s.network.remove(choose(s.network))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [100, 102, 104, 105])
 def test_engines_agree_on_a_random_model(seed, tmp_path):
     compare_engines(seed, tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_runs_of_a_step_do_not_grow_with_the_values_of_the_set(symmetry):
     runs = count()
@@ -103,6 +105,7 @@ class Mailbox:
     received: tuple = ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LOOKALIKES)
 def test_members_that_compare_equal_to_other_values_are_chosen_as_they_are(name):
     model = Model("lookalikes", "receives each member", Scope)
@@ -125,12 +128,14 @@ def test_members_that_compare_equal_to_other_values_are_chosen_as_they_are(name)
         assert summarize(native(model, Scope(), symmetry=symmetry)) == expected
 
 
+@pytest.mark.slow
 def test_property_may_have_the_name_of_a_split_step():
     model = build_model(receive)
     model.invariant(name="step")(lambda s: len(s.network.of(Ping, round=0)) < 2)
     assert len(native(model, Scope(), symmetry=True).counterexample.steps) == 2
 
 
+@pytest.mark.slow
 def test_trace_takes_the_members_in_the_order_of_the_interpreter():
     model = Model("drain", "every order of delivery leads to the violation", Scope)
     model.initial(lambda _: State(SetOf(PINGS[:4])))
@@ -176,6 +181,7 @@ def select(s):
     require(len(s.network.of(Ping, round=1)) > 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "line", "advice"),
     [
@@ -195,6 +201,7 @@ def test_step_that_reads_all_of_a_growing_set_is_named_within_1000_states(step, 
     assert sum(where in note for note in serialize_check_result(result)["notes"]) == len(notes)
 
 
+@pytest.mark.slow
 def test_steps_are_not_blamed_for_the_reads_of_a_constraint():
     model = build_model(receive)
     model.constraint(lambda s: len(s.network) < 3)

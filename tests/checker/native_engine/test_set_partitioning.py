@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import CheckResult
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
 @dataclass(frozen=True)
@@ -161,7 +161,7 @@ def test_a_restart_leaves_room_for_more_members(monkeypatch: pytest.MonkeyPatch)
     assert [list(plan.values()) for plan in plans if plan] == [[16]]
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("examples", "states"), [(15, 50), (40, 300)], ids=["small", "large"])
 def test_engines_agree_on_random_protocols_with_one_member_per_part(monkeypatch, examples, states) -> None:
     monkeypatch.setattr(SetOf, "room", 1)
@@ -298,7 +298,6 @@ def answers_are_about_the_first_word(s: Post) -> bool:
     return len(s.letters.of(Answer)) == len(s.letters.of(Answer, word=0))
 
 
-@pytest.mark.slow
 def test_members_of_a_class_are_read_without_the_others() -> None:
     scope = post.scope(ids=3, words=3)
     expected = interpreted(post, scope)

@@ -73,7 +73,9 @@ def make_serving_shop() -> Model[Scope]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("ids", [5, 4, 6])
+@pytest.mark.parametrize(
+    "ids", [pytest.param(5, marks=pytest.mark.long), 4, pytest.param(6, marks=pytest.mark.long)]
+)
 def test_stores_the_orbits_that_brute_force_finds(ids: int) -> None:
     model, scope = make_serving_shop(), Scope(ids, 3 if ids < 6 else 2)
     levels, reduced = list_levels(model, scope), native(model, scope, symmetry=True)
@@ -82,7 +84,7 @@ def test_stores_the_orbits_that_brute_force_finds(ids: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stride", [7, 1])
+@pytest.mark.parametrize("stride", [7, pytest.param(1, marks=pytest.mark.long)])
 def test_rejects_an_invariant_that_fails_for_any_single_queue(stride: int) -> None:
     """The reduced search stores one of the 60 queues, so only the whole group reaches all of them."""
     for forbidden in list(permutations(customers(Scope()), 3))[::stride]:
@@ -92,6 +94,7 @@ def test_rejects_an_invariant_that_fails_for_any_single_queue(stride: int) -> No
             native(model, Scope(), symmetry=True)
 
 
+@pytest.mark.slow
 def test_rejects_an_asymmetry_in_a_read_that_only_an_image_makes() -> None:
     """The stored states all start with c0, so their evaluations stop at the first read."""
     model = make_shop()
@@ -108,11 +111,13 @@ def is_unlucky(queue: tuple[Id, ...]) -> bool:
     return queue == (Id("c4"), Id("c2"), Id("c3"))
 
 
+@pytest.mark.slow
 def test_rejects_an_operation_that_is_asymmetric_for_one_value() -> None:
     with pytest.raises(UsageError, match="'join' is not symmetric"):
         native(make_shop(append_unfairly), Scope(), symmetry=True)
 
 
+@pytest.mark.slow
 def test_rejects_a_view_that_is_asymmetric_for_one_value() -> None:
     model = make_shop()
     model.invariant(name="P")(lambda s: not s.queue.view(is_unlucky))
@@ -128,6 +133,7 @@ def test_rejects_a_write_that_is_asymmetric_only_in_later_states() -> None:
         native(model, Scope(), symmetry=True)
 
 
+@pytest.mark.slow
 def test_a_resumed_search_checks_the_states_that_it_adds(tmp_path: Path) -> None:
     model, path = make_shop(), tmp_path / "search"
     model.invariant(name="P")(lambda s: s.waiting[Id("c0")] or s.queue.view(len) < 3)
@@ -137,6 +143,7 @@ def test_a_resumed_search_checks_the_states_that_it_adds(tmp_path: Path) -> None
         native(model, Scope(), symmetry=True, resume=path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("ids", "is_earlier", "count"), [(5, True, 1), (4, True, 0), (5, False, 0)])
 def test_a_pass_states_that_an_earlier_checkpoint_was_not_fully_tested(
     tmp_path, monkeypatch, ids, is_earlier, count

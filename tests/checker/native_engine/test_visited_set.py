@@ -15,7 +15,7 @@ from tests.checker import protocols
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, facts, native, needs_core
 from zabcheck.checker import Id, Model, option, require
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 ROOT = Path(__file__).parents[3]
 
@@ -161,8 +161,9 @@ print(result.verdict, result.distinct_states, result.generated_states, result.de
 """
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("store", "workers"), [("fingerprint", 1), ("exact", 2)])
+@pytest.mark.parametrize(
+    ("store", "workers"), [("fingerprint", 1), pytest.param("exact", 2, marks=pytest.mark.long)]
+)
 @pytest.mark.linux("RLIMIT_AS")
 def test_keys_are_repacked_when_a_block_outgrows_its_bits(store: str, workers: int) -> None:
     """Runs in a subprocess with limited address space, because a defect in repacking can exhaust memory."""

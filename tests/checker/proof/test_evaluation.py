@@ -91,6 +91,7 @@ def make_random_structure(random: Random, density: float) -> Structure:
     return Structure(start.domain, relations)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("claim", [*THEORY.invariant, *THEORY.safety], ids=lambda claim: claim.name)
 def test_compiled_claim_matches_naive_evaluation(claim: NamedFormula) -> None:
     random = Random(claim.name)

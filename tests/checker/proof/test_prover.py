@@ -26,12 +26,14 @@ if TYPE_CHECKING:
 LAMPS = Domain({"lamp": ("0", "1", "2")}, {})
 
 
+@pytest.mark.slow
 def test_proves_an_inductive_invariant() -> None:
     result = prove(THEORY)
     assert (result.verdict, result.counts, result.total) == ("proved", {"proved": 8}, 8)
     assert result.refutation is None
 
 
+@pytest.mark.slow
 def test_reports_a_minimal_counterexample_to_induction() -> None:
     result = prove(CARELESS.apply(THEORY))
     assert result.verdict == "refuted"
@@ -46,6 +48,7 @@ def test_reports_a_minimal_counterexample_to_induction() -> None:
     assert (set(refutation.before["lit"]), set(refutation.after["lit"])) == (set(), {("lamp1",)})
 
 
+@pytest.mark.slow
 def test_selects_obligations_by_stage_or_claim(golden) -> None:
     result = prove(THEORY, ("darken", "light/no-gap", "Touched"))
     assert [(j.stage, j.claim) for j in result.judged] == [
@@ -59,12 +62,14 @@ def test_selects_obligations_by_stage_or_claim(golden) -> None:
     golden(error.value)
 
 
+@pytest.mark.slow
 def test_server_bound_limits_the_first_sort() -> None:
     theory = CARELESS.apply(THEORY)
     assert prove(theory, (), SolverLimits(servers=1)).verdict == "proved"
     assert prove(theory, (), SolverLimits(servers=2)).verdict == "refuted"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [z3.Z3Exception("out of memory"), None])
 def test_solver_failure_is_unknown(monkeypatch: pytest.MonkeyPatch, error: Exception | None) -> None:
     def check(_: z3.Solver) -> object:
@@ -85,6 +90,7 @@ def test_an_exhausted_resource_limit_is_unknown(rlimit: int) -> None:
     assert [(j.verdict, j.reason) for j in result.judged] == [("unknown", RESOURCE_LIMIT)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("solver_limits", "limits"),
     [(SolverLimits(), {"rlimit": 10_000_000}), (SolverLimits(seconds=500), {"timeout": 100_000})],
@@ -105,6 +111,7 @@ def test_only_an_explicit_time_limit_sets_a_timeout(
     assert {name: options[name] for name in ("rlimit", "timeout") if name in options} == limits
 
 
+@pytest.mark.slow
 def test_a_timeout_is_not_an_interruption(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
     monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "canceled")

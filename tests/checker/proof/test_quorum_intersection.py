@@ -61,6 +61,7 @@ def test_analysis_matches_brute_force(weights: tuple[int, ...], least: int) -> N
     assert [len(loss) for loss in analysis.losses] == sorted(len(loss) for loss in analysis.losses)
 
 
+@pytest.mark.slow
 def test_finds_disjoint_halves() -> None:
     analysis = analyse_quorum_system(range(1, 5), at_least_half)
     assert analysis.verdict == "violated"

@@ -38,7 +38,11 @@ def run(explorer, path):
     return [*path, *explorer.run_until_idle(0, path)]
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 6))])
+@pytest.mark.slow
+@pytest.mark.long_cases(
+    "five servers-0", "five servers-1", "five servers-2", "five servers-3", "five servers-4", "five servers-5"
+)
+@pytest.mark.parametrize("seed", range(6))
 @pytest.mark.parametrize("scope", SCOPES)
 def test_every_click_is_a_step_and_a_repaired_ensemble_recovers(scope, seed):
     explorer, random = make_explorer(*SCOPES[scope]), Random(seed)
@@ -72,6 +76,7 @@ def test_every_click_is_a_step_and_a_repaired_ensemble_recovers(scope, seed):
     assert (view.messages, explorer.run_until_idle(0, path)) == ((), ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["zookeeper", "fle"])
 def test_of_equal_servers_the_highest_id_is_elected(name):
     explorer = make_explorer(name, {})
@@ -85,6 +90,7 @@ def test_a_mistyped_walkthrough_gets_a_suggestion():
     assert raised.value.hint == "did you mean 'orphan-discarded'?"
 
 
+@pytest.mark.slow
 def test_a_minority_becomes_idle_without_a_leader():
     explorer = make_explorer("failover", {"servers": 5})
     path = []
@@ -96,6 +102,7 @@ def test_a_minority_becomes_idle_without_a_leader():
     assert explorer.run_until_idle(0, path) == ()
 
 
+@pytest.mark.slow
 def test_an_isolated_leader_is_replaced():
     explorer = make_explorer("failover", {})
     path = run(explorer, click(explorer, click(explorer, [], "partition", "1", "2"), "partition", "1", "3"))
@@ -103,6 +110,7 @@ def test_an_isolated_leader_is_replaced():
     assert roles == ["LOOKING", "FOLLOWING", "LEADING"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", [3, 5])
 def test_explore_opens_where_a_follower_one_write_behind_receives_diff(servers):
     with serve(load_endpoints(["failover", "--servers", str(servers)])[0]) as server:
@@ -117,6 +125,7 @@ def test_explore_opens_where_a_follower_one_write_behind_receives_diff(servers):
     assert sorted(syncs) == [f"learner_process_diff({sid}, 1)" for sid in range(2, servers)]
 
 
+@pytest.mark.slow
 def test_a_run_stops_at_the_first_violation():
     explorer = make_explorer("failover", {}, ("acknowledged-before-logged",))
     path = run(explorer, click(explorer, [], "write"))
@@ -132,6 +141,7 @@ def test_a_model_without_a_picture_cannot_run_until_idle():
         Explorer(two_phase_commit.model, two_phase_commit.model.scope()).run_until_idle(0, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("arguments", "has_button"), [([], True), (["--partitions", "0"], False)])
 def test_the_explorer_raises_only_the_bounds_that_the_user_did_not_set(arguments, has_button):
     endpoints, _ = load_endpoints(["failover", *arguments])
@@ -139,6 +149,7 @@ def test_the_explorer_raises_only_the_bounds_that_the_user_did_not_set(arguments
     assert ('data-step="partition(1, 2)"' in picture) == has_button
 
 
+@pytest.mark.slow
 def test_a_search_continues_beyond_the_default_bounds():
     endpoints, _ = load_endpoints(["zab", "--servers", "2"])
     path = ["restart(s1)"]  # the default bounds allow no restart

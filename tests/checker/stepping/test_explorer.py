@@ -44,6 +44,7 @@ def test_describes_the_fields_changes_and_enabled_steps_of_a_state(explorer: Exp
     assert ("decision", "init", "abort") in [(c.field, c.before, c.after) for c in step.changes]
 
 
+@pytest.mark.slow
 def test_path_is_followed_up_to_its_first_disabled_step(golden: Any, explorer: Explorer) -> None:
     state = explorer.describe_state(0, (*VIOLATING_PATH[:2], "prepare(rm2)", "prepare(rm3)"))
     assert state.taken == VIOLATING_PATH[:2]
@@ -60,6 +61,7 @@ def test_random_walk_is_reproducible_and_stops_at_a_violation(explorer: Explorer
         assert len(steps) == 30 or not state.enabled or any(status.violated for status in state.statuses)
 
 
+@pytest.mark.slow
 def test_finds_a_shortest_path_to_a_violation(explorer: Explorer) -> None:
     for prefix in ((), VIOLATING_PATH[:2]):
         result = explorer.find_shortest_path(0, prefix, "consistent", 60)

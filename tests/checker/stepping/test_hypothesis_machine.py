@@ -26,6 +26,7 @@ def run(machine: Any, chosen: settings = BRIEF) -> None:
     run_state_machine_as_test(machine, settings=chosen)
 
 
+@pytest.mark.slow
 def test_a_correct_model_passes() -> None:
     run(state_machine(two_phase_commit))
 
@@ -70,10 +71,12 @@ def counter(*, deadlock: bool) -> Model[Scope]:
     return model
 
 
+@pytest.mark.slow
 def test_handles_choices_several_initial_states_and_terminal_states() -> None:
     run(state_machine(counter(deadlock=False)))
 
 
+@pytest.mark.slow
 def test_a_deadlock_is_found(golden: Any) -> None:
     with pytest.raises(AssertionError) as raised:
         run(state_machine(counter(deadlock=True)))

@@ -107,6 +107,7 @@ STOPPING_MOVES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", STOPPING_MOVES)
 def test_scenario_stops_early_with_a_reason(golden, case):
     result = play(model, make_script(*STOPPING_MOVES[case]))

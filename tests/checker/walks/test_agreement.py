@@ -17,6 +17,8 @@ from zabcheck.checker.evaluation.incremental import IncrementalEvaluator
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model import EXAMPLES, shipped, zookeeper
 
+pytestmark = pytest.mark.slow
+
 SMALL_MODELS = {name: getattr(liveness_protocols, name) for name in ("lock", "ring", "wire", "commitment")}
 SMALLER_SCOPES = {"paxos-commit": {"rms": 1}}
 
@@ -34,6 +36,9 @@ def require_real(model, scope, result):
         assert_valid_lasso(model, scope, trace)
 
 
+@pytest.mark.long_cases(
+    "hanoi-None", "paxos-None", "paxos-forgetful", "raft-gullible", "lamport-mutex-None", "paxos-commit-None"
+)
 @pytest.mark.parametrize(
     ("name", "variant"),
     [(name, variant) for name in (*EXAMPLES, *SMALL_MODELS) for variant in (None, *load(name).variants)],
@@ -53,8 +58,7 @@ def test_walks_agree_with_the_search_on_the_examples(name, variant):
         require_real(model, model.varied(model.scope(**result.scope), result.variants), result)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("examples", [25, 80])
+@pytest.mark.parametrize("examples", [25, pytest.param(80, marks=pytest.mark.long)])
 def test_walks_agree_with_the_search_on_random_models(examples):
     """Each property is compared alone, so that none hides another."""
 
@@ -106,8 +110,7 @@ def compare_evaluators(model, scope, steps):
     return steps
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("examples", [30, 150])
+@pytest.mark.parametrize("examples", [30, pytest.param(150, marks=pytest.mark.long)])
 def test_the_evaluators_agree_on_random_models(examples):
     lengths = run_examples(
         lambda p: compare_evaluators(build(p), Nodes(p.nodes), 30), liveness_programs(), examples
@@ -115,6 +118,7 @@ def test_the_evaluators_agree_on_random_models(examples):
     assert max(lengths) == 30
 
 
+@pytest.mark.long_except("2", "5")
 @pytest.mark.parametrize("seed", range(6))
 def test_the_evaluators_agree_on_zookeeper(seed):
     """The interpreter also validates every value, which the walks of zabcheck's own models omit."""

@@ -78,6 +78,7 @@ def make_faulty_model():
     return model
 
 
+@pytest.mark.slow
 def test_a_violation_needs_drawn_options_and_is_shrunk_with_them():
     result = simulate(make_faulty_model(), None, Simulation())
     assert sorted(step.name for step in result.counterexample.steps) == ["crash(4)", *["write()"] * 4]
@@ -85,6 +86,7 @@ def test_a_violation_needs_drawn_options_and_is_shrunk_with_them():
     assert result.scope == {**result.chosen, "needed": 0}
 
 
+@pytest.mark.slow
 def test_an_initial_state_can_be_the_violation():
     model = make_model()
     model.invariant(name="small")(lambda s: s.scope.nodes < 6)
@@ -92,6 +94,7 @@ def test_an_initial_state_can_be_the_violation():
     assert (result.counterexample.steps, result.scope["nodes"]) == ((), 6)
 
 
+@pytest.mark.slow
 def test_the_failed_walk_can_be_repeated_alone():
     result = simulate(make_faulty_model(), None, Simulation(3))
     alone = simulate(make_faulty_model(), None, Simulation(3, 1, first=result.walks.failed))
@@ -121,6 +124,7 @@ def test_a_preset_is_fixed():
     assert simulate(preset, None, Simulation(walks=8)).walks.drawn == {}
 
 
+@pytest.mark.slow
 def test_an_option_that_is_set_stays_fixed_even_at_its_default():
     result = run_query(build_query(make_faulty_model(), {"nodes": 3}), simulation=Simulation(walks=200))
     assert (result.verdict, [*result.walks.drawn]) == ("incomplete", ["writes", "crashes"])
@@ -153,6 +157,7 @@ def test_a_faulty_function_gets_an_error(golden, draw):
     golden(mask_line_numbers(raised.value).rpartition("/")[2])
 
 
+@pytest.mark.slow
 def test_an_exception_names_the_walk_and_its_options():
     model = make_model()
     model.invariant(name="divides")(lambda s: 1 // (s.written - 7) < 9)
@@ -204,7 +209,8 @@ def test_no_liveness_skips_the_fair_phase():
     assert (result.verdict, result.properties["all_written"].verdict) == ("incomplete", "not checked")
 
 
-@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.slow
+@pytest.mark.parametrize("fails", [pytest.param(False, marks=pytest.mark.long), True])
 def test_the_result_does_not_depend_on_the_workers(monkeypatch, fails):
     monkeypatch.setattr("zabcheck.checker.walks.engine.can_fork", lambda: True)
     model = make_model()
@@ -214,6 +220,7 @@ def test_the_result_does_not_depend_on_the_workers(monkeypatch, fails):
     assert (one.verdict == "violated", one.walks.count > 32) == (fails, True)
 
 
+@pytest.mark.slow
 def test_the_walks_of_a_worker_that_dies_are_taken_again(monkeypatch):
     monkeypatch.setattr("zabcheck.checker.walks.engine.can_fork", lambda: True)
     model, main = make_model(), os.getpid()
@@ -222,6 +229,7 @@ def test_the_walks_of_a_worker_that_dies_are_taken_again(monkeypatch):
     assert (facts(one), one.walks.count) == (facts(two), 200)
 
 
+@pytest.mark.slow
 def test_a_goal_is_required_from_a_state_that_the_walk_has_left():
     model = make_slow_model("recoverable", goal=0)
 
@@ -236,6 +244,7 @@ def test_a_goal_is_required_from_a_state_that_the_walk_has_left():
     assert (result.counterexample.property, len(result.counterexample.steps)) == ("never", 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("liveness", [True, False])
 def test_a_storm_ends_although_events_never_do(liveness):
     model = Model("switch", "An operator toggles a switch.", Scope)

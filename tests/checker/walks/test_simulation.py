@@ -39,16 +39,19 @@ def run_walks(
     return simulate(model, scope, simulation, Options(cache=False, **options), variant=variant)
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_walks() -> None:
     once, again = (run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(5, 50, 30)) for _ in range(2))
     assert facts(once) == facts(again)
 
 
+@pytest.mark.slow
 def test_another_seed_gives_other_walks() -> None:
     results = [run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(seed, 50, 30)) for seed in range(4)]
     assert len({str(fired(result)) for result in results}) == 4
 
 
+@pytest.mark.slow
 def test_seed_0_is_the_same_on_every_machine() -> None:
     result = run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 100, 20))
     assert fired(result) == PINNED
@@ -66,6 +69,7 @@ PINNED = {
 }
 
 
+@pytest.mark.slow
 def test_walk_does_not_depend_on_the_number_of_walks() -> None:
     some, more = (run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(1, walks, 20)) for walks in (30, 31))
     difference = {name: fired(more)[name] - count for name, count in fired(some).items()}
@@ -80,12 +84,14 @@ def test_the_engine_has_no_effect(engine: str) -> None:
     assert facts(chosen) == facts(run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 10))) | warned
 
 
+@pytest.mark.slow
 def test_a_witness_is_a_run_to_its_goal() -> None:
     result = run_walks(TWO_PHASE_COMMIT, SCOPE, Simulation(0, 300), witness="all_committed")
     last = replay_to_last_state(Problem(TWO_PHASE_COMMIT, SCOPE, Options()), result.witness)
     assert {value for label, value in last.items() if label.endswith("].state")} == {"COMMITTED"}
 
 
+@pytest.mark.slow
 def test_the_verdict_is_never_holds() -> None:
     """This is so even if every state was visited many times."""
     result = run_walks(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=1), Simulation(0, 500, 20))
@@ -131,6 +137,7 @@ def test_a_deadlock_is_found() -> None:
     assert result.counterexample.property == "Deadlock"
 
 
+@pytest.mark.slow
 def test_final_state_is_not_a_deadlock() -> None:
     result = run_walks(protocols.alternating_bit, protocols.Scope(1), Simulation(0, 200, 200))
     assert (result.verdict, result.deadlocks) == ("incomplete", 0)
@@ -155,6 +162,7 @@ def test_a_uniform_schedule_takes_all_steps_equally_often() -> None:
     assert all(900 < firsts[number] < 1_100 for number in (3, 4, 20, 49))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_preemption")
 def test_time_limit_stops_the_simulation() -> None:
     walks = Simulation(0, 10**9, 100)
@@ -164,6 +172,7 @@ def test_time_limit_stops_the_simulation() -> None:
     assert reason.walks is not None
 
 
+@pytest.mark.slow
 def test_listener_can_interrupt_the_simulation() -> None:
     def stop(progress: Progress) -> None:
         if progress.generated_states:

@@ -76,6 +76,7 @@ def list_statuses(result):
     return {name: outcome.status for name, outcome in result.properties.items()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["eventually", "recoverable"])
 @pytest.mark.parametrize("seed", range(10))
 def test_a_trigger_that_has_passed_still_requires_its_goal(kind, seed):
@@ -84,6 +85,7 @@ def test_a_trigger_that_has_passed_still_requires_its_goal(kind, seed):
     assert (trace.property, trace.since) == ("answered", check(model).counterexample.since)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["fault", "intervention"])
 def test_a_fault_cancels_the_obligation_of_a_trigger(kind):
     model = build_server("dropped", **{kind: True})
@@ -102,6 +104,7 @@ def test_a_trigger_and_goal_that_both_pass_confirm_the_property():
     assert (list_statuses(result), result.caveats) == ({"answered": "exercised"}, ())
 
 
+@pytest.mark.slow
 def test_liveness_that_no_walk_confirms_is_undecided():
     result = simulate(build_duel(), None, Simulation(0, 10))
     assert (result.undecided, result.properties["decides"].status) == (("decides",), "undecided")
@@ -122,6 +125,7 @@ def test_a_selected_goal_that_no_walk_reaches_is_undecided():
     assert list(map(str, result.caveats)) == ["Undecided: decision (reached by no walk)"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("selected", [(), ("uncovered", "covered")])
 @pytest.mark.parametrize("workers", [1, 2])
 def test_walks_and_the_search_find_the_same_properties_vacuous(selected, workers):
@@ -183,6 +187,7 @@ def test_a_step_that_changes_only_an_ignored_counter_can_repeat_forever():
     assert check(model).verdict == simulate(model, None, Simulation(0, 50)).verdict == "violated"
 
 
+@pytest.mark.slow
 def test_a_goal_that_is_true_before_a_fault_confirms_nothing():
     model = Model("lockup", "No election succeeds after the leader's crash", Scope)
     model.initial(State)
@@ -204,6 +209,7 @@ def test_a_goal_that_is_true_before_a_fault_confirms_nothing():
     assert statuses == {"has_leader": "undecided", "never_false": "exercised"}
 
 
+@pytest.mark.slow
 def test_a_trigger_in_the_last_fair_steps_is_examined():
     model = Model("chain", "Each goal is the trigger of the next", Scope)
     model.initial(State)
@@ -224,6 +230,7 @@ def test_a_trigger_in_the_last_fair_steps_is_examined():
     assert simulate(model, None, Simulation(0, 3)).counterexample.property == "third"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 def test_a_coverage_goal_counts_only_in_a_walk_that_checks_the_property(workers):
     model = build_server("answered")

@@ -111,6 +111,7 @@ def test_names_and_aliases_select_each_bug_once(run_build):
     ]
 
 
+@pytest.mark.slow
 def test_runs_every_schedule_by_default_and_lists_the_other_bugs(run_build, zabcheck):
     schedules = (*load_schedules(), *SNAPSHOT_SCHEDULES)
     report = json.loads(run_build([Outcome.NOT_REPRODUCED] * len(schedules), "--json", "-").out)
@@ -131,6 +132,7 @@ def fail_to_start(_):
     raise ServerError("127.0.0.1:2181 is in use by another process")
 
 
+@pytest.mark.slow
 def test_failure_to_start_is_an_error_unless_there_are_results(run_build, golden_error):
     golden_error(run_build([fail_to_start], "4643", "--quiet"))
     result = run_build([Outcome.NOT_REPRODUCED, fail_to_start], "4643", "4646", "--json", "-")
@@ -148,6 +150,7 @@ def test_a_class_that_is_missing_later_is_not_a_bug(run_build, golden_error):
     golden_error(run_build([lack_a_class], "4643", "--quiet"))
 
 
+@pytest.mark.slow
 def test_keeps_data_only_on_request(run_build):
     folders = []
 
@@ -226,6 +229,7 @@ def test_rejects_wrong_jars(zabcheck, golden_error, case):
     golden_error(zabcheck("bugs", "--jars", "lib"))
 
 
+@pytest.mark.slow
 def test_reports_a_damaged_entry_and_a_failing_or_missing_java(zabcheck, golden, java):
     jar = Path("lib", SERVER)
     write_jar(jar, MAIN_CLASS_ENTRY)

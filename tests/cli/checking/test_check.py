@@ -55,16 +55,19 @@ def wild(scope):
 """
 
 
+@pytest.mark.slow
 def test_pass_prints_summary(zabcheck, golden_output) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT)
     assert outcome.status == 0
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_verbose_lists_statistics_and_properties(zabcheck, golden_output) -> None:
     golden_output(zabcheck("check", TWO_PHASE_COMMIT, "--verbose", *INTERPRETED))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 def test_violation_prints_counterexample_and_next_commands(zabcheck, golden_output, engine: str) -> None:
     if engine == "native" and not native_available():
@@ -74,6 +77,7 @@ def test_violation_prints_counterexample_and_next_commands(zabcheck, golden_outp
     golden_output(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "limit", ["--max-depth=4", "--max-states=100", "--max-seconds=0.000001", "--max-memory=1M"]
 )
@@ -100,6 +104,7 @@ def test_memory_limit_suggests_remedies(
     )
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 def test_summary_lists_only_the_files_that_were_written(zabcheck: Callable[..., Any]) -> None:
     model = ROOT / "tests/model/two_phase_commit.py"
@@ -133,6 +138,7 @@ def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, go
     golden_output(selected)
 
 
+@pytest.mark.slow
 def test_deadlock_is_a_violation(zabcheck, model_file, counter: Path, golden_output) -> None:
     terminating = zabcheck("check", counter, "--verbose", *INTERPRETED)
     assert terminating.status == 0
@@ -149,6 +155,7 @@ def test_reports_transition_that_never_fires(zabcheck, model_file, counter: Path
     golden_output(zabcheck("check", model_file(counter.read_text() + never), "--verbose", *INTERPRETED))
 
 
+@pytest.mark.slow
 def test_selected_property_sets_its_required_bounds(zabcheck, model_file, golden_output) -> None:
     path = model_file(NEEDY)
     golden_output(zabcheck("check", path))
@@ -174,6 +181,7 @@ def test_rejects_bound_that_contradicts_a_selected_property(zabcheck, model_file
     golden_error(zabcheck("check", model_file(NEEDY), "--property", "haunted", "--ghosts", 0))
 
 
+@pytest.mark.slow
 def test_scope_options_may_come_first(zabcheck: Callable[..., Any]) -> None:
     for words in (("--rms", 4), ("--rms=4",)):
         result = json.loads(zabcheck("check", *words, TWO_PHASE_COMMIT, "--json", "-").out)
@@ -187,6 +195,7 @@ def test_help_lists_the_scope(zabcheck: Callable[..., Any]) -> None:
     assert zabcheck("check", "--help").status == 0
 
 
+@pytest.mark.slow
 def test_json_on_stdout_replaces_the_text(zabcheck: Callable[..., Any]) -> None:
     outcome = zabcheck("check", TWO_PHASE_COMMIT, "--rms", 2, "--variant", "hasty", "--json", "-")
     assert outcome.status == 1
@@ -196,6 +205,7 @@ def test_json_on_stdout_replaces_the_text(zabcheck: Callable[..., Any]) -> None:
     assert [step["transition"] for step in result["counterexample"]["steps"]][-1] == "hear_commit"
 
 
+@pytest.mark.slow
 def test_json_file_is_replaced_and_keeps_its_mode(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     path = tmp_path / "result.json"
     path.write_text("old")
@@ -219,6 +229,7 @@ def test_user_file_may_import_its_neighbours(
     assert json.loads(zabcheck("check", counter, "--json", "-").out)["distinct_states"] == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "low"), [("--max-depth", 8), ("--max-states", 100)])
 def test_resumes_from_checkpoint(zabcheck, tmp_path: Path, golden, limit: str, low: int) -> None:
     if not native_available():
@@ -262,6 +273,7 @@ def can_leave(s):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 def test_liveness_violation_prints_a_lasso(zabcheck, model_file, golden, engine: str) -> None:
     if engine == "native" and not native_available():
@@ -285,11 +297,13 @@ def test_no_liveness_skips_liveness_properties(zabcheck, model_file, golden_outp
     golden_error(zabcheck("check", path, "--no-liveness", "--property", "left"))
 
 
+@pytest.mark.slow
 def test_bug_sets_its_bounds_unless_they_are_given(zabcheck, golden_output) -> None:
     golden_output(zabcheck("check", "zookeeper", "--bug", "ZOOKEEPER-4643", "--max-depth", 2))
     golden_output(zabcheck("check", "zookeeper", "--bug", "ZOOKEEPER-4643", "--crashes", 0, "--max-depth", 2))
 
 
+@pytest.mark.slow
 def test_validates_named_scope_values(zabcheck, golden_output, golden_error) -> None:
     outcome = zabcheck("check", "zookeeper", "--grain", "medium")
     assert outcome.status == 2
@@ -299,6 +313,7 @@ def test_validates_named_scope_values(zabcheck, golden_output, golden_error) -> 
     golden_output(zabcheck("check", "zookeeper", "--release", "3.8.33", "--max-depth", 2))
 
 
+@pytest.mark.slow
 def test_combines_release_with_several_variants(zabcheck) -> None:
     arguments = (
         "--release",

@@ -102,6 +102,7 @@ def test_an_ensemble_that_is_too_large_for_the_model_gets_the_list(write_config)
     assert (result.verdict, result.exposures[0].bug.name) == ("incomplete", "replay-unlinks-znode")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [0, 1])
 def test_a_limit_that_ends_the_replays_is_reported(write_config, monkeypatch, count):
     scope = {"release": "3.9.5", "quorum": write_config(STATIC + VOTERS)}
@@ -116,6 +117,7 @@ def test_a_limit_that_ends_the_replays_is_reported(write_config, monkeypatch, co
     assert "time limit" in (result.warnings[-1] if count else result.reason)
 
 
+@pytest.mark.slow
 def test_the_headline_names_the_guarantee_that_the_counterexample_violates(zabcheck, write_config):
     file = write_config(STATIC + VOTERS + "group.1=1:2:3\nweight.1=2\nweight.2=1\nweight.3=1\n")
     outcome = zabcheck("check", "--release", "3.9.5", "--quorum", file, "--quiet")
@@ -165,6 +167,7 @@ def test_a_gate_refuses_a_check_that_never_passes(zabcheck, write_config, golden
     golden_error(zabcheck("gate", gate))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_replays")
 def test_the_screen_has_the_list_of_releases(zabcheck, write_config):
     file = write_config(VOTERS, "zoo.cfg.dynamic")

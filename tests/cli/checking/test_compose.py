@@ -7,7 +7,7 @@ import pytest
 
 from tests.checker.agreement import needs_core
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 COMPOSE = ("check", "failover", "--compose", "--workers", "1", "--rounds", "1")
 
@@ -40,8 +40,10 @@ def test_every_report_of_a_pass_gives_both_parts_and_the_assumptions(zabcheck):
         assert "a recorded vote counts only toward its own candidate" in text
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("variant", "name"), [("vote-by-sid", "VoteAllowed"), ("no-trunc", "P2")])
+@pytest.mark.parametrize(
+    ("variant", "name"),
+    [("vote-by-sid", "VoteAllowed"), pytest.param("no-trunc", "P2", marks=pytest.mark.long)],
+)
 def test_a_counterexample_of_either_part_is_labelled_and_replays(zabcheck, variant, name):
     outputs = ("--json", "r.json", "--export", "r.jsonl", "--write-test", "test_r.py")
     outcome = zabcheck(*COMPOSE, "--variant", variant, "--property", "P2", *outputs)

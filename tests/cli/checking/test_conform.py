@@ -59,7 +59,7 @@ def test_divergence_is_shrunk_and_can_be_replayed(
     assert (unpatched.status, unpatched.out.partition(":")[0]) == (0, "conforms"), unpatched
 
 
-@pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
+@pytest.mark.parametrize("signum", [pytest.param(signal.SIGINT, marks=pytest.mark.long), signal.SIGTERM])
 def test_interrupt_reports_partial_result_and_cleans_up(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, signum: int
 ) -> None:

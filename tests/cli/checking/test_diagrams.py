@@ -17,6 +17,7 @@ HASTY = ["check", MODEL, "--variant", "hasty", "--no-cache", "--quiet"]
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
 
+@pytest.mark.slow
 def test_exports_counterexample_in_every_format(capsys: pytest.CaptureFixture[str]) -> None:
     names = ["x.svg", "x.mmd", "x.shiviz", "x.itf.json"]
     exports = [word for name in names for word in ("--export", name)]
@@ -26,6 +27,7 @@ def test_exports_counterexample_in_every_format(capsys: pytest.CaptureFixture[st
     assert json.loads(Path("x.itf.json").read_text(encoding="utf-8"))["states"]
 
 
+@pytest.mark.slow
 def test_exports_do_not_depend_on_worker_count(capsys: pytest.CaptureFixture[str]) -> None:
     for number, workers in enumerate("12"):
         main([*HASTY, "--html", f"{number}.html", "--export", f"{number}.svg", "--workers", workers])
@@ -50,6 +52,7 @@ def test_rejects_bad_outputs_before_the_search(options: str, zabcheck, golden_er
     golden_error(zabcheck(*HASTY, *options.split()))
 
 
+@pytest.mark.slow
 def test_charts_do_not_depend_on_worker_count(capsys: pytest.CaptureFixture[str]) -> None:
     for number, workers in enumerate("12"):
         assert main([*HASTY, "--charts", f"{number}.svg", "--workers", workers]) == 1
@@ -57,6 +60,7 @@ def test_charts_do_not_depend_on_worker_count(capsys: pytest.CaptureFixture[str]
     assert "decide_commit" in Path("0.svg").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_exported_witness_validates_unless_altered(zabcheck, golden_output) -> None:
     zab = ["check", "zab", "--servers", "2", "--transactions", "1", "--epochs", "1", "--quiet"]
     assert (
@@ -75,6 +79,7 @@ def test_exported_witness_validates_unless_altered(zabcheck, golden_output) -> N
     assert main(["validate", "x.jsonl"]) == 1
 
 
+@pytest.mark.slow
 def test_exported_run_of_a_mutant_violates_its_property(zabcheck, golden_output) -> None:
     mutant = ["check", "zab", "--variant", "leader-keeps-its-history", "--property", "P1s", "--quiet"]
     assert zabcheck(*mutant, "--export", "x.jsonl").status == 1
@@ -87,6 +92,7 @@ def test_scenario_cannot_be_exported_as_events(zabcheck, golden_error) -> None:
     golden_error(zabcheck("demo", "orphan-discarded", "--export", "x.jsonl"))
 
 
+@pytest.mark.slow
 def test_export_without_a_trace_writes_nothing(zabcheck, golden_output) -> None:
     command = ("check", MODEL, "--no-cache", "--quiet", "--export", "x.svg")
     outcome = zabcheck(*command)
@@ -98,6 +104,7 @@ def test_export_without_a_trace_writes_nothing(zabcheck, golden_output) -> None:
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_diagram_of_a_recording_marks_the_violation(zabcheck, golden_output, golden) -> None:
     Path("bad.jsonl").write_text(
         '{"kind":"recording","track":"recording","seq":0,"voters":[1,2,3],"release":"3.8.0"}\n'
@@ -112,6 +119,7 @@ def test_diagram_of_a_recording_marks_the_violation(zabcheck, golden_output, gol
     assert main(["validate", "bad.jsonl", "--each", "--html", "x.html"]) == 2
 
 
+@pytest.mark.slow
 def test_graph_format_follows_the_suffix(zabcheck, golden_error) -> None:
     assert zabcheck("graph", MODEL, "--output", "g.json").status == 0
     assert json.loads(Path("g.json").read_text(encoding="utf-8"))["nodes"]

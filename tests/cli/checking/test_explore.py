@@ -44,6 +44,7 @@ def result(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
 def test_serves_until_signalled(start: Callable[..., subprocess.Popen[str]], signum: int) -> None:
     with start("explore", TWO_PHASE_COMMIT, "--rms", "2", "--port", "0") as process:
@@ -63,6 +64,7 @@ def test_the_readmes_command_serves_its_model(start):
     assert (process.returncode, about["title"].partition(",")[0]) == (0, "failover")
 
 
+@pytest.mark.slow
 def test_opens_the_counterexample_of_a_result(
     start: Callable[..., subprocess.Popen[str]], result: Path
 ) -> None:
@@ -86,6 +88,7 @@ def test_opens_a_recording(start: Callable[..., subprocess.Popen[str]]) -> None:
     assert about["title"] == str(path)
 
 
+@pytest.mark.slow
 def test_reports_port_in_use(zabcheck, golden) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]

@@ -39,6 +39,7 @@ def find_command(output, subject):
     return shlex.split(command)
 
 
+@pytest.mark.slow
 def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_output):
     outcome = zabcheck(
         "check", *SMALL, "--json", "result.json", "--markdown", "result.md", "--html", "result.html"
@@ -56,7 +57,8 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
     assert "<b>Bounds:</b> --servers 3" in Path("result.html").read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("guarantee", ["P1s", "P2"])
+@pytest.mark.slow
+@pytest.mark.parametrize("guarantee", [pytest.param("P1s", marks=pytest.mark.long), "P2"])
 def test_the_printed_witness_replays_and_its_recording_conforms(zabcheck, guarantee):
     goal = {"P1s": "UnannouncedCommitSurvives", "P2": "LeaderOnlyProposalTruncated"}[guarantee]
     command = find_command(zabcheck("check", *SMALL, "--verbose").out, goal)
@@ -110,6 +112,7 @@ FAULTY_STEPS = {
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("no-trunc, coarse election")
 @pytest.mark.parametrize(
     ("query", "variant", "alias", "name"),
     [
@@ -160,6 +163,7 @@ def test_a_generated_test_replays_from_the_same_initial_leader(zabcheck):
     assert "P2" in output
 
 
+@pytest.mark.slow
 def test_the_serving_start_refines_the_proved_protocol(zabcheck):
     assert (
         zabcheck(
@@ -171,6 +175,7 @@ def test_the_serving_start_refines_the_proved_protocol(zabcheck):
     assert (refused.status, "--start cold" in refused.err) == (2, True)
 
 
+@pytest.mark.slow
 def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     reports = ("--json", "r.json", "--junit", "r.xml", "--sarif", "r.sarif", "--markdown", "r.md", "--github")
     outcome = zabcheck("check", *SMALL, "--crashes", 0, "--liveness", "off", *reports)
@@ -187,6 +192,7 @@ def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     assert outcome.err.count("::warning ") == 3
 
 
+@pytest.mark.slow
 def test_only_a_write_exercises_committed_eventually(zabcheck):
     for writes, vacuous in ((0, ["CommittedEventually"]), (1, [])):
         selection = ("--servers", 2, "--property", "CommittedEventually")
@@ -219,6 +225,7 @@ model.invariant(name="bounded", exercised_by="large")(lambda s: s.count < 7)
 """
 
 
+@pytest.mark.slow
 def test_a_pass_is_vacuous_if_no_property_is_exercised(zabcheck):
     exercised = 'model.invariant(name="natural")(lambda s: s.count >= 0)\n'
     for name, more, vacuous in (("alone.py", "", ["bounded"]), ("beside.py", exercised, [])):
@@ -227,6 +234,7 @@ def test_a_pass_is_vacuous_if_no_property_is_exercised(zabcheck):
         assert read_json("r.json")["vacuous"] == vacuous
 
 
+@pytest.mark.slow
 def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path, golden):
     table = (
         '[[check]]\nmodel = "zab"\nservers = 2\nepochs = 1\ntimeouts = 0\nproperty = "UncommittedDiscarded"\n'
@@ -249,6 +257,7 @@ def test_selecting_p2_widens_the_bounds_of_zab_until_it_is_exercised(zabcheck):
     assert (result["scope"]["timeouts"], result["scope"]["epochs"], result["vacuous"]) == (2, 3, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.9.4", "fixed"])
 def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabcheck, golden_output, release):
     outcome = zabcheck("check", "zookeeper", "--release", release, "--property", "P1s", "--servers", 2)
@@ -257,6 +266,7 @@ def test_a_pass_names_the_bugs_that_violate_the_property_in_wider_bounds(zabchec
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_a_wider_bound_is_suggested_with_the_coarse_election(zabcheck):
     options = ("--release", "3.9.4", "--property", "P1s", "--servers", 2)
     expected = "trunc-of-committed (--servers 3 --crashes 2 --grain fine --election coarse)"
@@ -271,6 +281,7 @@ def test_the_full_name_of_the_election_leads_to_its_preset(zabcheck, golden_erro
     golden_error(zabcheck("check", "FastLeaderElection"))
 
 
+@pytest.mark.slow
 def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):
     assert zabcheck("check", "fle", "--variant", "vote-order=zxid-sid", "--json", "run.json").status == 1
     assert read_json("run.json")["counterexample"]["property"] == "LeaderUpToDate"
@@ -279,6 +290,7 @@ def test_the_election_catches_a_vote_order_that_ignores_epochs(zabcheck):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("default")
 @pytest.mark.parametrize(
     ("options", "names"),
     [
@@ -306,6 +318,16 @@ def list_own_variants():
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "fle-ZOOKEEPER-1419",
+    "fle-ZOOKEEPER-975",
+    "fle-ZOOKEEPER-3769",
+    "fle-vote-by-sid",
+    "failover-zxid-without-epoch",
+    "failover-acknowledged-before-logged",
+    "failover-value-mangled",
+    "failover-ZOOKEEPER-335",
+)
 @pytest.mark.parametrize(
     ("preset", "variant"), [*list_own_variants(), ("failover", "ZOOKEEPER-335"), ("fle", "no-trunc")]
 )
@@ -313,6 +335,7 @@ def test_a_preset_catches_a_variant_without_further_options(zabcheck, preset, va
     assert zabcheck("check", preset, "--variant", variant, "--quiet").status == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("preset", PRESETS)
 def test_other_variants_take_the_bounds_of_the_base_model(preset):
     for name, variant in shipped(preset).variants.items():
@@ -323,6 +346,7 @@ def test_other_variants_take_the_bounds_of_the_base_model(preset):
             assert own.items() >= base.items()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "is_ticked"), [("failover --election coarse", True), ("fle", False)])
 def test_pass_of_a_release_names_its_bugs_in_the_ticked_guarantees(zabcheck, options, is_ticked):
     query = *options.split(), "--servers", "2", "--release", "3.9.5"

@@ -41,10 +41,12 @@ def test_rejects_jar_without_a_server(zabcheck, tmp_path: Path, golden_error) ->
     golden_error(zabcheck(*CONFORM, "--jars", tmp_path))
 
 
+@pytest.mark.slow
 def test_rejects_release_before_3_6(zabcheck, tmp_path: Path, golden_error) -> None:
     golden_error(zabcheck(*CONFORM, "--jars", _create_jars(tmp_path / "jars", "3.4.14")))
 
 
+@pytest.mark.slow
 def test_reports_missing_java(zabcheck, tmp_path: Path, golden_error) -> None:
     jars = _create_jars(tmp_path / "jars", "3.9.4")
     (tmp_path / "java").unlink()

@@ -30,7 +30,7 @@ RECORDING = ROOT / "src/zabcheck/recordings/lost-write.zip"
         (("simulate", "my model.py", "--variant", "hasty", "--walks", "300"), 4),
         (("replay", "my run.json", "--model", "my model.py"), 1),
         (("refine", "zab", "--servers", "2", "--max-steps", "5"), 1),
-        (("validate", "a write.zip"), 3),
+        pytest.param(("validate", "a write.zip"), 3, marks=pytest.mark.long),
         (("quorum", "zoo.cfg"), 1),
     ],
     ids=lambda value: value[0] if isinstance(value, tuple) else "",

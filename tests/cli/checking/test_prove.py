@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+@pytest.mark.slow
 def test_verbose_lists_the_selected_stages(zabcheck, golden) -> None:
     outcome = zabcheck("prove", "--obligation", "crash", "--obligation", "P1s", "--verbose")
     assert (outcome.status, outcome.err) == (0, "")
@@ -36,6 +37,7 @@ def mask_solver_details(text: str) -> str:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", ["", "--servers 3", "--mutant early-proposals"])
 def test_a_subset_does_not_claim_the_theorem(zabcheck, tmp_path: Path, golden_output, options: str) -> None:
     report = tmp_path / "proof.json"
@@ -66,6 +68,7 @@ def test_only_the_whole_proof_claims_the_guarantees(zabcheck, tmp_path: Path, mo
     assert list_proved() == [False, False]
 
 
+@pytest.mark.slow
 def test_selecting_every_obligation_is_the_whole_proof(
     zabcheck: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, golden
 ) -> None:
@@ -79,6 +82,7 @@ def test_selecting_every_obligation_is_the_whole_proof(
     assert (document["subset"], document["selected"]) == (False, 8)
 
 
+@pytest.mark.slow
 def test_an_exhausted_budget_suggests_a_next_step(zabcheck, monkeypatch, golden) -> None:
     monkeypatch.setattr(prover, "SolverLimits", partial(prover.SolverLimits, rlimit=100))
     outcome = zabcheck("prove", "--obligation", "safety/P1s")
@@ -87,6 +91,7 @@ def test_an_exhausted_budget_suggests_a_next_step(zabcheck, monkeypatch, golden)
     assert zabcheck("prove", "--obligation", "safety/P1s", "--obligation-seconds", "600").status == 0
 
 
+@pytest.mark.slow
 def test_mutant_is_refuted_with_counterexample_and_run(
     zabcheck: Callable[..., Any], tmp_path: Path, golden
 ) -> None:
@@ -115,6 +120,7 @@ def test_mutant_is_refuted_with_counterexample_and_run(
     assert document["run"]["violated"] == ["Durability"]
 
 
+@pytest.mark.slow
 def test_unknown_is_not_proved(zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(z3.Solver, "check", lambda _: z3.unknown)
     monkeypatch.setattr(z3.Solver, "reason_unknown", lambda _: "timeout")
@@ -123,6 +129,7 @@ def test_unknown_is_not_proved(zabcheck: Callable[..., Any], monkeypatch: pytest
     assert json.loads(outcome.out)["unknown"] == 11
 
 
+@pytest.mark.slow
 def test_an_interrupted_proof_is_unknown(start: Callable[..., Any]) -> None:
     process = start("prove", "--verbose")
     assert process.stdout.readline().startswith("  initial state")
@@ -134,6 +141,7 @@ def test_an_interrupted_proof_is_unknown(start: Callable[..., Any]) -> None:
     assert "Traceback" not in err
 
 
+@pytest.mark.slow
 def test_smtlib_writes_one_file_per_obligation(
     zabcheck, tmp_path: Path, golden_output, golden_error, golden
 ) -> None:

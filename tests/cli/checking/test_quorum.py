@@ -40,6 +40,7 @@ def cfg(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path("zoo.cfg")
 
 
+@pytest.mark.slow
 def test_majority_quorums_intersect(zabcheck, cfg: Path, golden_output) -> None:
     cfg.write_text(server_lines(5) + "server.6=zk6:2888:3888:observer\n")
     outcome = zabcheck("quorum", cfg)
@@ -48,6 +49,7 @@ def test_majority_quorums_intersect(zabcheck, cfg: Path, golden_output) -> None:
     golden_output(mask_example_quorum(zabcheck("quorum", cfg, "--verbose")))
 
 
+@pytest.mark.slow
 def test_lists_groups_and_weights(zabcheck, cfg: Path, golden_output) -> None:
     cfg.write_text(server_lines(9) + "group.1=1:2:3\ngroup.2=4:5:6\ngroup.3=7:8:9\nweight.9=0\n")
     outcome = zabcheck("quorum", cfg, "--verbose")
@@ -97,6 +99,7 @@ def test_reports_single_point_of_failure(zabcheck, cfg: Path, golden_output) -> 
     assert [v["weight"] for v in result["voters"]] == [4, 1, 1, 1]
 
 
+@pytest.mark.slow
 def test_truncates_the_list_of_fatal_failures(zabcheck, cfg: Path, golden) -> None:
     cfg.write_text(server_lines(13))
     outcome = zabcheck("quorum", cfg, "--verbose")
@@ -129,6 +132,7 @@ def test_rejects_unreadable_file(zabcheck, golden_error, name: str) -> None:
     golden_error(zabcheck("quorum", name))
 
 
+@pytest.mark.slow
 def test_only_this_command_imports_z3(tmp_path: Path) -> None:
     model = ROOT / "tests/model/two_phase_commit.py"
     code = (
@@ -143,6 +147,7 @@ def test_only_this_command_imports_z3(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("new", "by", "status"),
     [
@@ -178,6 +183,7 @@ def format_members(sids, extra=""):
 HEAVY_THIRD = "group.1=1:2:3\nweight.3=3\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "by", "unsafe"),
     [
@@ -209,6 +215,7 @@ def format_change(old, observers, new):
     return format_members(old, lines), format_members(new)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "by", "bugs"),
     [
@@ -256,6 +263,7 @@ def test_explains_the_risk_of_removing_one_of_two_voters(zabcheck, cfg: Path, go
     golden_output(zabcheck("quorum", cfg, "new.cfg"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "duplicates"),
     [
@@ -278,12 +286,14 @@ def test_warns_of_duplicate_addresses(zabcheck, cfg: Path, line: str, duplicates
     assert [warning.split()[2] for warning in warnings if warning.startswith("duplicate")] == duplicates
 
 
+@pytest.mark.slow
 def test_warns_of_duplicate_addresses_after_a_change(zabcheck, cfg: Path) -> None:
     cfg.write_text(server_lines(3))
     Path("new.cfg").write_text(server_lines(3) + "server.4=zk3:2888:3888\n")
     assert "duplicate address zk3:2888" in zabcheck("quorum", cfg, "new.cfg").out
 
 
+@pytest.mark.slow
 def test_warns_of_syntax_that_only_master_accepts(zabcheck, cfg: Path, golden_output) -> None:
     cfg.write_text("autopurge.purgeInterval=30m\ndynamicConfigFile=zoo.cfg.dynamic\n")
     Path("zoo.cfg.dynamic").write_text(server_lines(2) + "server.3=zk3:2888:3888;2181;2281\n")

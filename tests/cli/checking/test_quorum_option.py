@@ -22,6 +22,7 @@ def cfg(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path("zoo.cfg")
 
 
+@pytest.mark.slow
 def test_uses_the_configured_server_ids(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(SERVERS + "server.4=zk4:2888:3888:observer\n")
     outcome = zabcheck(*SMALL, "--witness", "LeaderElected", "--json", "-")
@@ -34,6 +35,7 @@ def test_uses_the_configured_server_ids(zabcheck: Callable[..., Any], cfg: Path)
     assert {field.split(".")[1] for field in fields} == {"1", "2", "4", "5"}
 
 
+@pytest.mark.slow
 def test_weights_determine_the_quorums(zabcheck, cfg: Path, golden_output, golden_error) -> None:
     """Server 1 has more than half of the weight, so it alone is a quorum and the other two together are not."""
     cfg.write_text(GROUPS)
@@ -41,11 +43,13 @@ def test_weights_determine_the_quorums(zabcheck, cfg: Path, golden_output, golde
     golden_error(zabcheck(*SMALL, "--absent", 1))
 
 
+@pytest.mark.slow
 def test_accepts_bounds_that_match_the_configuration(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(SERVERS)
     assert zabcheck(*SMALL, "--servers", 3, "--observers", 0).status == 0
 
 
+@pytest.mark.slow
 def test_simulate_accepts_a_configuration(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(GROUPS)
     outcome = zabcheck("simulate", *SMALL[1:], "--walks", 2, "--json", "-")
@@ -53,6 +57,7 @@ def test_simulate_accepts_a_configuration(zabcheck: Callable[..., Any], cfg: Pat
     assert json.loads(outcome.out)["scope"]["quorum"] == "zoo.cfg"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "options"),
     [

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 SMALL = ("zab", "--servers", "2", "--epochs", "1")
 
 
+@pytest.mark.slow
 def test_small_scope_refines_abstract_zab(zabcheck, tmp_path: Path, golden_output) -> None:
     report = tmp_path / "refinement.json"
     outcome = zabcheck("refine", *SMALL, "--json", report)
@@ -26,12 +27,14 @@ def test_small_scope_refines_abstract_zab(zabcheck, tmp_path: Path, golden_outpu
     assert document["taken"]["newleader"] == 6
 
 
+@pytest.mark.slow
 def test_step_limit_makes_verdict_incomplete(zabcheck, golden_output) -> None:
     outcome = zabcheck("refine", *SMALL, "--max-steps", "100")
     assert outcome.status == 3
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_reports_step_that_the_protocol_forbids(zabcheck, tmp_path: Path, golden_output, golden) -> None:
     page, report = tmp_path / "run.html", tmp_path / "refinement.json"
     bug = ("zookeeper", "--release", "fixed", "--bug", "ZOOKEEPER-4646", "--property", "AckDurability")
@@ -45,12 +48,14 @@ def test_reports_step_that_the_protocol_forbids(zabcheck, tmp_path: Path, golden
     assert len(misstep["trace"]["steps"]) == 27
 
 
+@pytest.mark.slow
 def test_single_conforming_run_is_inconclusive(zabcheck, golden_output) -> None:
     outcome = zabcheck("refine", *SMALL, "--variant", "messages-survive", "--counterexample", "--quiet")
     assert outcome.status == 3
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_counterexample_option_without_a_violation_is_inconclusive(zabcheck, golden_output) -> None:
     outcome = zabcheck("refine", *SMALL, "--counterexample", "--quiet")
     assert (outcome.status, outcome.out) == (3, "")

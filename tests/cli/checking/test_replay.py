@@ -41,6 +41,7 @@ def test_reproduces_violation_on_disk(zabcheck, counterexample: Path, golden_out
     golden_error(zabcheck("replay", counterexample, "--data", "data"))
 
 
+@pytest.mark.slow
 def test_recording_line_names_a_property_once(zabcheck, counterexample: Path, monkeypatch) -> None:
     def validate_with_repeated_findings(folder):
         outcome = validate(folder)
@@ -51,6 +52,7 @@ def test_recording_line_names_a_property_once(zabcheck, counterexample: Path, mo
     assert ["Recording:", "violates", "EpochFiles"] in lines
 
 
+@pytest.mark.slow
 def test_json_reports_model_servers_and_recording(zabcheck: Callable[..., Any], counterexample: Path) -> None:
     outcome = zabcheck("replay", counterexample, "--json", "-")
     assert outcome.status == 1
@@ -72,6 +74,7 @@ def test_fixed_release_no_longer_violates(zabcheck, tmp_path: Path, golden_outpu
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_zab_is_replayed_on_the_model_only(zabcheck, tmp_path: Path, golden_output) -> None:
     path = tmp_path / "zab.json"
     variant = ["--variant", "leader-keeps-its-history", "--property", "P1s"]
@@ -83,6 +86,7 @@ def test_zab_is_replayed_on_the_model_only(zabcheck, tmp_path: Path, golden_outp
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.slow
 def test_recipe_that_servers_cannot_replay_is_incomplete(zabcheck, tmp_path: Path, golden_output) -> None:
     path = tmp_path / "lock.json"
     assert zabcheck("check", "lock", "--variant", "counter-at-limit", "--quiet", "--json", path).status == 1
@@ -93,6 +97,7 @@ def test_recipe_that_servers_cannot_replay_is_incomplete(zabcheck, tmp_path: Pat
     assert zabcheck("replay", path, "--release", "fixed").status == 2
 
 
+@pytest.mark.slow
 def test_user_model_needs_the_model_option(zabcheck, tmp_path: Path, golden_error) -> None:
     user_model, path = tmp_path / "own.py", tmp_path / "own.json"
     text = Path(TWO_PHASE_COMMIT).read_text(encoding="utf-8")
@@ -105,6 +110,7 @@ def test_user_model_needs_the_model_option(zabcheck, tmp_path: Path, golden_erro
     golden_error(zabcheck("replay", path, "--model", user_model, "--jars", tmp_path))
 
 
+@pytest.mark.slow
 def test_watch_prints_changes_of_an_expression(zabcheck, tmp_path: Path, golden_output, golden_error) -> None:
     path = tmp_path / "run.json"
     zabcheck("check", TWO_PHASE_COMMIT, "--variant", "hasty", "--json", path, "--quiet")
@@ -136,6 +142,7 @@ WITHOUT_EXPANSION = {
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("zxid-without-epoch")
 @pytest.mark.parametrize("variant", WITHOUT_EXPANSION)
 def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path):
     reason, hint = WITHOUT_EXPANSION[variant]
@@ -149,6 +156,7 @@ def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabche
     ]
 
 
+@pytest.mark.slow
 def test_variant_without_a_wire_encoding_skips_the_servers(zabcheck, tmp_path: Path, golden) -> None:
     path = tmp_path / "mangled.json"
     mangled = ["zookeeper", "--variant", "value-mangled", "--property", "Integrity"]
@@ -182,6 +190,9 @@ BROKEN: dict[str, Callable[[dict[str, Any]], object]] = {
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "unknown option", "impossible scope", "a word for a number", "unknown property", "no steps"
+)
 @pytest.mark.parametrize("broken", BROKEN)
 def test_malformed_result_is_a_one_line_error(
     broken: str,
@@ -244,6 +255,7 @@ MANY = MAX_STATES + 10
 COUNT_TO = "state.retries = (state.retries + 1) % {}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("on_retry", "status", "note"),
     [

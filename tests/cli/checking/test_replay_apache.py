@@ -80,6 +80,7 @@ def test_a_stock_leader_sends_trunc_where_the_fixed_model_sends_diff(lost: Path,
     assert run.path[result.steps].instance.name == "leader_process_ackepoch"
 
 
+@pytest.mark.long_except("3.8.6-UnannouncedCommitSurvives")
 @pytest.mark.parametrize("goal", ["UnannouncedCommitSurvives", "LeaderOnlyProposalTruncated"])
 @pytest.mark.parametrize("build", list_tested_builds())
 def test_witness_of_failover_replays(
@@ -108,6 +109,7 @@ def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path,
     golden(json.loads(outcome.out)["servers"]["difference"])
 
 
+@pytest.mark.long_except("write failures")
 @pytest.mark.parametrize(
     ("seed", "rare_transitions"),
     [

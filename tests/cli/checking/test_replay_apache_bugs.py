@@ -82,13 +82,10 @@ ROWS = [
 ]
 
 
+@pytest.mark.long_except("ZOOKEEPER-4685")  # CI has both an affected and a fixed build for it
 @pytest.mark.parametrize(
     ("bug", "options", "affected", "fixed", "diverging_step"),
-    # CI needs a row with both an affected and a fixed build.
-    [
-        pytest.param(*row, id=row[0], marks=[pytest.mark.always] * (row[0] == "ZOOKEEPER-4685"))
-        for row in ROWS
-    ],
+    [pytest.param(*row, id=row[0]) for row in ROWS],
 )
 def test_only_affected_releases_reproduce_the_bug(
     bug: str,

@@ -67,6 +67,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("edits", "query", "limits", "status"), CASES.values(), ids=CASES)
 def test_replay_agrees_with_the_original_command(zabcheck, record, tmp_path, edits, query, limits, status):
     command, *options = query.split()
@@ -90,12 +91,14 @@ def test_a_trace_that_still_violates_needs_no_search(zabcheck, record):
     assert (outcome.status, json.loads(outcome.out)["search"]) == (1, None)
 
 
+@pytest.mark.slow
 def test_a_shallower_violation_does_not_hide_the_stored_one(zabcheck, record):
     stored, model = record(BLOCK | {"99": "1"})
     outcome = zabcheck("replay", stored, "--model", model, "--max-seconds", 600, "--json", "-")
     assert (outcome.status, json.loads(outcome.out)["counterexample"]["property"]) == (1, "not_four")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("options", "status"), [((), 1), (("--no-liveness",), 0)])
 def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, status):
     stored, model = record(FIX, "check", *options, source=SOURCE.replace("model.goal", "model.eventually"))
@@ -103,6 +106,7 @@ def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, 
     assert zabcheck("replay", stored, "--model", model).status == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "step",
     [{"transition": "addd"}, {"arguments": {"by": "2"}}, {"arguments": {}}, {"arguments": {"amount": "7"}}],

@@ -87,6 +87,17 @@ def add_numbers(pattern, text):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases(
+    "lock",
+    "shared-lock",
+    "queue",
+    "election",
+    "barrier",
+    "double-barrier",
+    "collectors",
+    "paxos-commit",
+    "failover --compose",
+)
 @pytest.mark.parametrize(
     "arguments",
     [*(f"{name} {SMALL_BOUNDS.get(name, '')}".strip() for name in MODEL_NAMES), *QUALIFIED_PASSES],
@@ -125,6 +136,11 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "zab --variant restart-loses-log",
+    "fle --variant vote-order=zxid-sid",
+    "lock --variant finds-without-sync",
+)
 @pytest.mark.parametrize("arguments", VIOLATIONS)
 def test_a_counterexample_accounts_for_every_step_once(show, arguments):
     for columns in (COLUMNS, 50):
@@ -151,6 +167,7 @@ def test_the_table_shows_where_each_server_has_the_transaction(show, arguments):
         assert shown.split() == [place or "-" for place in places]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "shown", "hidden"),
     [
@@ -169,6 +186,7 @@ def test_text_has_the_name_that_the_user_typed(zabcheck, options, shown, hidden)
     assert ' name="P1s"' in Path("r.xml").read_text("utf-8")
 
 
+@pytest.mark.slow
 def test_a_users_property_named_like_a_guarantee_keeps_its_name(zabcheck):
     source = (Path(__file__).parents[2] / "model/two_phase_commit.py").read_text("utf-8")
     Path("mine.py").write_text(re.sub(r"\bconsistent\b", "P2", source), "utf-8")

@@ -25,6 +25,7 @@ def skip_if_unavailable(engine: str) -> None:
         pytest.skip("the core was not built")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
 def test_no_violation_is_no_proof(zabcheck, golden_output, engine: str) -> None:
     skip_if_unavailable(engine)
@@ -35,12 +36,14 @@ def test_no_violation_is_no_proof(zabcheck, golden_output, engine: str) -> None:
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_reports_violation_with_its_seed(zabcheck, golden_output) -> None:
     outcome = zabcheck("simulate", TWO_PHASE_COMMIT, "--variant", "hasty")
     assert outcome.status == 1
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_seed_determines_the_walks(zabcheck: Callable[..., Any]) -> None:
     def find_counterexample(seed: int) -> Any:
         arguments = (TWO_PHASE_COMMIT, "--rms", 5, "--variant", "hasty", "--seed", seed, "--json", "-")
@@ -52,6 +55,7 @@ def test_seed_determines_the_walks(zabcheck: Callable[..., Any]) -> None:
     assert len({json.dumps(find_counterexample(seed)) for seed in range(5)}) > 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_preemption")
 def test_stops_at_time_limit(zabcheck, golden) -> None:
     outcome = zabcheck("simulate", TWO_PHASE_COMMIT, "--walks", 10**9, "--max-seconds", 0.5, "--quiet")
@@ -70,17 +74,20 @@ def test_walk_excludes_walks(zabcheck, golden_error) -> None:
     golden_error(zabcheck("simulate", TWO_PHASE_COMMIT, "--walk", 3, "--walks", 5))
 
 
+@pytest.mark.slow
 def test_a_time_limit_lifts_the_default_count(zabcheck) -> None:
     result = json.loads(zabcheck("simulate", "peterson", "--max-seconds", 0.2, "--json", "-").out)
     assert result["simulation"]["walks"] > 10**9
 
 
+@pytest.mark.slow
 def test_without_a_model_it_draws_options_for_fixed(zabcheck, golden_output) -> None:
     outcome = zabcheck("simulate", "--walks", 8, "--servers", 2)
     assert outcome.status == 3
     golden_output(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "is_drawn"), [("zookeeper", True), ("failover", False)])
 def test_only_a_preset_keeps_its_options(zabcheck, model, is_drawn) -> None:
     outcome = zabcheck("simulate", model, "--release", "fixed", "--servers", 2, "--walks", 1, "--json", "-")
@@ -88,6 +95,7 @@ def test_only_a_preset_keeps_its_options(zabcheck, model, is_drawn) -> None:
     assert ("crashes" in drawn, "servers" in drawn) == (is_drawn, False)
 
 
+@pytest.mark.slow
 def test_unconfirmed_walks_are_not_covered(zabcheck) -> None:
     outcome = zabcheck("simulate", "--walks", 2, "--length", 3, "--servers", 3, "--json", "-")
     assert (outcome.status, json.loads(outcome.out)["walks"]["unconfirmed"]) == (3, [1, 2])
@@ -101,7 +109,9 @@ def find_command(outcome, label):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
-@pytest.mark.parametrize(("bug", "prop"), [("no-trunc", "P2"), ("ZOOKEEPER-3769", "Join")])
+@pytest.mark.parametrize(
+    ("bug", "prop"), [("no-trunc", "P2"), pytest.param("ZOOKEEPER-3769", "Join", marks=pytest.mark.long)]
+)
 def test_a_failure_works_with_the_other_commands(zabcheck, bug, prop) -> None:
     files = "--json", "r.json", "--write-test", "test_walk.py", "--html", "r.html", "--export", "r.jsonl"
     outcome = zabcheck("simulate", "--variant", bug, "--property", prop, *files)

@@ -14,6 +14,8 @@ from zabcheck import __version__
 from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.testing.check_fixture import CheckFixture
 
+pytestmark = pytest.mark.slow
+
 FAILED = pytest.fail.Exception
 VOTES = Path(votes.__file__).read_text(encoding="utf-8")
 OUTPUTS = "--json r.json --export r.jsonl --export r.itf.json --write-test test_r.py"
@@ -72,6 +74,7 @@ WRITERS = {
 }
 
 
+@pytest.mark.long_cases("default walks", "composition", "election part")
 @needs_core
 @pytest.mark.parametrize(("command", "model", "name"), WRITERS.values(), ids=WRITERS)
 def test_every_file_for_another_command_opens_there(command, model, name):

@@ -61,7 +61,7 @@ def list_verdicts(document):
     return [scope["verdict"] for scope in document["suite"]]
 
 
-@pytest.mark.slow
+@pytest.mark.system
 def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch, rewrite):
     restarts = []
     monkeypatch.setattr(suite, "WALK_COUNT", WALK_COUNT)
@@ -87,6 +87,7 @@ def test_the_standard_suite_holds_and_fits_one_screen(zabcheck, monkeypatch, rew
         compare_output(page, "zabcheck check", output, without_options, rewrite=rewrite)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_pass_combines_the_evidence_of_all_scopes(zabcheck, golden_output):
     reports = ("--json", "r.json", "--junit", "r.xml", "--markdown", "r.md", "--html", "r.html")
@@ -115,6 +116,7 @@ def describe_gaps(scopes):
     return suite.describe_gaps([vars(query.scope) for scope, query in queries if scope in scopes])
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_the_bounds_say_if_no_search_has_all_limits(zabcheck, monkeypatch):
     no_crash = SuiteScope("no crash", {**COARSE, "crashes": 0, "transactions": 0})
@@ -125,6 +127,7 @@ def test_the_bounds_say_if_no_search_has_all_limits(zabcheck, monkeypatch):
     assert bounds in " ".join(zabcheck("check").out.split())
 
 
+@pytest.mark.slow
 def test_the_gaps_follow_from_the_scopes():
     assert describe_gaps(suite.SCOPES).startswith("weights and groups (--quorum); ")
     assert describe_gaps(suite.SCOPES).endswith("liveness beyond 3 servers or 2 crashes")
@@ -133,6 +136,7 @@ def test_the_gaps_follow_from_the_scopes():
     assert describe_gaps([s for s in suite.SCOPES if s.bounds.get("crashes") != 2]).endswith("or 1 crash")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_the_first_violation_ends_the_suite_and_replays(zabcheck, golden_output):
     outcome = zabcheck(
@@ -148,6 +152,7 @@ def test_the_first_violation_ends_the_suite_and_replays(zabcheck, golden_output)
     assert '"failover"' in Path("test_it.py").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_commit_that_never_reaches_a_follower_violates_the_first_guarantee(zabcheck, monkeypatch):
     monkeypatch.setitem(replication.PACKET_HANDLERS, Commit, lambda *_: None)
@@ -163,6 +168,7 @@ def test_a_commit_that_never_reaches_a_follower_violates_the_first_guarantee(zab
     assert zabcheck(*command, "--no-cache").status == 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_guarantee_that_no_scope_exercises_fails_the_suite(zabcheck, monkeypatch, golden_output):
     monkeypatch.setattr(suite, "REQUIRED_GOALS", ("CommittedEverywhere", "LeaderOnlyProposalTruncated"))
@@ -173,6 +179,7 @@ def test_a_guarantee_that_no_scope_exercises_fails_the_suite(zabcheck, monkeypat
     assert [case.get("name") for case in failed] == ["LeaderOnlyProposalTruncated"]
 
 
+@pytest.mark.slow
 def test_a_change_that_one_scope_never_accepts_fails_the_suite(zabcheck, monkeypatch):
     addition = {**COARSE, "reconfigurations": 1, "change": "add", "crashes": 0, "transactions": 0}
     monkeypatch.setattr(suite, "SCOPES", tuple(SuiteScope(str(n), addition | {"servers": n}) for n in (1, 2)))
@@ -189,6 +196,7 @@ def test_a_change_that_one_scope_never_accepts_fails_the_suite(zabcheck, monkeyp
     assert (outcome.status, "Reconfigured" in outcome.out) == (1, True)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_limit_ends_the_suite_as_inconclusive(zabcheck):
     assert zabcheck("check", "--max-states", 600, "--json", "r.json").status == 3
@@ -197,6 +205,7 @@ def test_a_limit_ends_the_suite_as_inconclusive(zabcheck):
     assert list_verdicts(read_json("r.json")) == ["incomplete", "not checked", "not checked"]
 
 
+@pytest.mark.slow
 def test_a_scope_that_a_bound_leaves_undecided_makes_the_suite_inconclusive(
     zabcheck, monkeypatch, golden_output
 ):
@@ -212,6 +221,7 @@ def test_a_scope_that_a_bound_leaves_undecided_makes_the_suite_inconclusive(
     assert (returned.verdict, returned.is_clean) == ("incomplete", False)
 
 
+@pytest.mark.slow
 def test_a_violation_wins_over_an_earlier_undecided_scope(zabcheck, monkeypatch):
     monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, *SMALL_SCOPES[1:]))
     outcome = zabcheck("check", "--variant", "value-mangled", "--json", "r.json")
@@ -222,6 +232,7 @@ def test_a_violation_wins_over_an_earlier_undecided_scope(zabcheck, monkeypatch)
     assert re.findall(r"Scope: +(.*)", outcome.out) == ["two servers (2 of 3 in the standard suite)"]
 
 
+@pytest.mark.slow
 def test_a_limit_ends_the_suite_after_an_undecided_scope(zabcheck, monkeypatch):
     monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, SMALL_SCOPES[2], SMALL_SCOPES[1]))
     outcome = zabcheck("check", "--max-states", 600, "--json", "r.json")
@@ -232,6 +243,7 @@ def test_a_limit_ends_the_suite_after_an_undecided_scope(zabcheck, monkeypatch):
     assert '"no spare epoch"' in outcome.out
 
 
+@pytest.mark.slow
 def test_a_scope_without_an_initial_state_is_skipped_only_after_an_undecided_one(zabcheck, monkeypatch):
     impossible = SuiteScope("no epoch to serve in", {**COARSE, "servers": 2, "epochs": 1})
     monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, impossible, SMALL_SCOPES[0]))
@@ -241,6 +253,7 @@ def test_a_scope_without_an_initial_state_is_skipped_only_after_an_undecided_one
     assert (outcome.status, "has no initial state" in outcome.err) == (2, True)
 
 
+@pytest.mark.slow
 def test_an_exception_after_an_undecided_scope_is_an_error(zabcheck, monkeypatch):
     monkeypatch.setattr(leader, "propose", lambda *_: 1 // 0)
     monkeypatch.setattr(suite, "SCOPES", (UNDECIDED, SMALL_SCOPES[1]))
@@ -248,6 +261,7 @@ def test_an_exception_after_an_undecided_scope_is_an_error(zabcheck, monkeypatch
     assert (outcome.status, "ZeroDivisionError" in outcome.err) == (2, True)
 
 
+@pytest.mark.slow
 def test_votes_that_compare_only_ids_violate_a_property_of_the_election(zabcheck, monkeypatch):
     monkeypatch.setattr(election, "beats_proposal", lambda me, vote: vote.leader > me.proposal.leader)
     monkeypatch.setattr(suite, "SCOPES", (ELECTION,))
@@ -268,12 +282,14 @@ def test_the_election_is_checked_with_the_release_and_the_variants(monkeypatch):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_pass_counts_the_searches_that_check_the_eventual_guarantee(monkeypatch):
     monkeypatch.setattr(suite, "SCOPES", (SMALL_SCOPES[1], SMALL_SCOPES[0], SMALL_SCOPES[1]))
     assert api.check().guarantees["CommittedEventually"].startswith("in 2 searches, ")
 
 
+@pytest.mark.slow
 def test_the_stall_is_named_only_if_it_is_exempt():
     plain, strict = (prepare_suite(None, Options(), v)[0].varied_scope for v in ((), "reconfig-joiner-ahead"))
     assert "reconfig-joiner-ahead" in suite.describe_model_gaps(plain)
@@ -282,6 +298,7 @@ def test_the_stall_is_named_only_if_it_is_exempt():
     assert f"\n## {heading.replace('-', ' ').capitalize()}\n" in text
 
 
+@pytest.mark.slow
 def test_the_cache_keeps_the_tables_of_the_suite_during_a_hundred_other_checks(monkeypatch, tmp_path):
     monkeypatch.setattr("zabcheck.checker.native_engine.persistence.cache.find_directory", lambda: tmp_path)
     keys = [str(number) for number in range(len(suite.SCOPES) + 100)]
@@ -290,6 +307,7 @@ def test_the_cache_keeps_the_tables_of_the_suite_during_a_hundred_other_checks(m
     assert {TABLES.load(key) for key in keys} == {b"tables"}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_an_error_in_the_protocol_names_its_scope(zabcheck, monkeypatch):
     monkeypatch.setattr(leader, "propose", lambda *_: 1 // 0)
@@ -298,6 +316,7 @@ def test_an_error_in_the_protocol_names_its_scope(zabcheck, monkeypatch):
     assert re.search(r"stopped in `zabcheck check failover --servers 2 --election coarse", outcome.err)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_pass_keeps_the_assumptions_of_its_scopes(zabcheck, monkeypatch):
     monkeypatch.setattr(reductions, "_is_quiet", lambda _: own_round.check(False, lambda: "a duplicate"))
@@ -307,6 +326,7 @@ def test_a_pass_keeps_the_assumptions_of_its_scopes(zabcheck, monkeypatch):
     assert (outcome.status, "no vote is delivered twice" in outcome.out) == (0, True)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_pass_keeps_the_search_notes_of_its_scopes():
     note = SearchNote(NoteKind.FELL_BACK)
@@ -319,6 +339,7 @@ def test_a_pass_keeps_the_search_notes_of_its_scopes():
     assert (result.verdict, result.search_notes, result.notes) == ("holds", (note,), (str(note),))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_bug_that_the_scopes_miss_is_named(zabcheck):
     outcome = zabcheck("check", "--variant", "ZOOKEEPER-3769", "--json", "r.json")
@@ -326,6 +347,7 @@ def test_a_bug_that_the_scopes_miss_is_named(zabcheck):
     assert "ZOOKEEPER-3769 fails only in other bounds" in outcome.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", ["ZOOKEEPER-4643", "ZOOKEEPER-2172", "no-trunc", "commit-in-any-order"])
 def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
     for plain, varied in zip(*(prepare_suite(None, Options(), v) for v in ((), variant)), strict=True):
@@ -340,6 +362,7 @@ def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
         assert varied.scope == alone.scope == plain.scope
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_the_python_api_runs_the_suite_without_a_model():
     assert [scope.verdict for scope in api.check().suite] == ["holds"] * 3
@@ -358,6 +381,7 @@ def refining_suite(monkeypatch):
     monkeypatch.setattr(suite, "GUARANTEES", {})
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("refining_suite")
 def test_a_refinement_scope_counts_the_pairs_of_its_command(zabcheck):
     assert zabcheck("check", "--json", "r.json").status == 0
@@ -368,6 +392,7 @@ def test_a_refinement_scope_counts_the_pairs_of_its_command(zabcheck):
     assert api.check().properties["Refinement"].verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("refining_suite")
 def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output):
     reports = ("--json", "r.json", "--export", "r.jsonl", "--junit", "r.xml", "--write-test", "test_it.py")
@@ -386,6 +411,7 @@ def test_a_forbidden_step_fails_the_suite(zabcheck, golden_output):
     assert (replayed.status, "run `zabcheck refine`" in replayed.err) == (2, True)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("refining_suite")
 @pytest.mark.parametrize("limit", [("--max-states", 1), ("--max-depth", 3)])
 def test_a_limit_leaves_refinement_undecided(zabcheck, monkeypatch, limit):
@@ -406,6 +432,7 @@ def test_a_gate_table_without_a_model_runs_the_suite(zabcheck):
         assert zabcheck("replay", evidence).status == 1
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_a_pass_shows_the_walks_as_a_sample(zabcheck):
     outcome = zabcheck("check", "--json", "r.json")
@@ -415,6 +442,7 @@ def test_a_pass_shows_the_walks_as_a_sample(zabcheck):
     assert f"more than {max(2, *result['walks']['drawn']['servers'])} voters" in result["not_covered"][-1]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_the_walks_before_and_after_the_later_scopes_count_as_one_sample(monkeypatch):
     for name, value in {"EARLY_SCOPE_COUNT": 1, "EARLY_WALK_COUNT": 3, "WALK_COUNT": 5}.items():
@@ -466,6 +494,7 @@ def test_a_walk_finds_what_the_scopes_miss(zabcheck, monkeypatch):
     assert repeated["counterexample"] == result["counterexample"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("small_suite")
 def test_walks_that_are_stopped_are_no_pass(monkeypatch):
     def stop(*_):

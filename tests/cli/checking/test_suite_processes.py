@@ -33,6 +33,7 @@ from zabcheck.model.zookeeper.presets import suite
 from zabcheck.model.zookeeper.presets.suite import SuiteScope
 
 pytestmark = [
+    pytest.mark.slow,
     needs_core,
     pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks"),
     pytest.mark.usefixtures("in_tmp_path"),
@@ -345,7 +346,7 @@ def drop_measurements(value):
     return list(map(drop_measurements, value)) if isinstance(value, list) else value
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("observers-count")
 @pytest.mark.parametrize("variant", [None, "value-mangled", "acknowledged-before-logged", "observers-count"])
 def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, variant):
     scopes = (
@@ -378,7 +379,6 @@ def test_real_scopes_give_the_result_of_one_process(zabcheck, monkeypatch, varia
     assert alone[0] == (variant is not None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_a_signal_gives_a_partial_result_and_leaves_no_process(start, number):
     with start("check", "--workers", 2, "--no-cache", "--json", "r.json", start_new_session=True) as process:

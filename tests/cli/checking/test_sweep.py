@@ -56,6 +56,7 @@ def model(tmp_path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 def test_checks_every_combination(model: str, tmp_path: Path, capsys, golden) -> None:
     result = tmp_path / "result.json"
     assert main(["check", model, "--most", "1..3", "--step=1,2", "--json", str(result)]) == 1

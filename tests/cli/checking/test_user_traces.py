@@ -8,6 +8,8 @@ import pytest
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.model_loader import load_model
 
+pytestmark = pytest.mark.slow
+
 HEADER = """
 from dataclasses import dataclass, field
 from zabcheck.checker import Model, choose, require, require_bound

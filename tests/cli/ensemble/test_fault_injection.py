@@ -22,6 +22,7 @@ def record_faults(layout: EnsembleLayout, refused: tuple[str, ...] = ()) -> tupl
     return ServerFaults(execute, layout, steps.append), steps
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "timeout"),
     [((), 5), (("syncLimit=40",), 20), (("tickTime=3000",), 30), (("syncLimit=1", "tickTime=20"), 0.02)],

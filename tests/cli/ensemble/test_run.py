@@ -172,6 +172,7 @@ def test_rejects_bad_options_without_creating_files(
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 @pytest.mark.linux("/proc")
 def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error, golden) -> None:
     (tmp_path / "file").touch()
@@ -184,6 +185,7 @@ def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error,
     golden(outcome.err.rpartition(": ")[0])
 
 
+@pytest.mark.slow
 def test_existing_ensemble_keeps_its_settings(tmp_path: Path) -> None:
     """Given settings change on all servers. All other lines are kept, including those added by the user."""
     first = EnsembleLayout(

@@ -56,6 +56,7 @@ def test_rejects_bad_options_without_creating_files(
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.slow
 def test_reports_missing_kazoo(golden) -> None:
     code = "import sys; sys.modules['kazoo'] = None; from zabcheck.cli.main import main; main(sys.argv[1:])"
     process = subprocess.run(
@@ -85,7 +86,7 @@ def test_leaves_no_znodes_on_external_servers(
     assert out.endswith(f"\n  Details:   zabcheck validate {folder}\n")
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("violates")
 @pytest.mark.servers
 @pytest.mark.parametrize(
     ("options", "status", "verdict"),
@@ -110,6 +111,7 @@ def test_each_verdict_has_its_exit_code_in_the_help() -> None:
         assert f"{status:d} {verdict}" in run.EPILOG
 
 
+@pytest.mark.slow
 def test_counts_the_failovers_since_the_start_of_the_run(tmp_path: Path) -> None:
     """The leader of the recording was isolated, killed, and disconnected from both followers."""
     folder = unpack("reference", tmp_path)
@@ -117,7 +119,6 @@ def test_counts_the_failovers_since_the_start_of_the_run(tmp_path: Path) -> None
     assert workload.count_failovers(folder, read_events(folder, 1)[-1]["wall"]) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.servers
 def test_default_faults_replace_the_leader(zabcheck: Callable[..., Any], tmp_path: Path) -> None:
     folder, report = tmp_path / "e", tmp_path / "run.json"
@@ -138,7 +139,6 @@ def test_default_faults_replace_the_leader(zabcheck: Callable[..., Any], tmp_pat
     assert "Not checked:" in outcome.out
 
 
-@pytest.mark.slow
 @pytest.mark.servers
 def test_says_that_a_run_without_a_failover_checked_no_guarantee(
     zabcheck: Callable[..., Any], tmp_path: Path

@@ -115,6 +115,8 @@ def read_probes(path="out.tar.gz"):
     return {name[:-9]: text.decode().split("\n", 1)[1] for name, text in files if name.endswith("/srvr.txt")}
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("docker")
 @pytest.mark.parametrize("transport", TRANSPORTS)
 def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport):
     outcome = zabcheck("collect", *TRANSPORTS[transport], *MEMBERS, *OPTIONS)
@@ -134,6 +136,7 @@ def test_collects_every_member_into_a_private_archive(zabcheck, hosts, transport
     assert Path("out.tar.gz").stat().st_mode & 0o777 == 0o600
 
 
+@pytest.mark.slow
 def test_collects_the_folders_that_were_set_aside(zabcheck, hosts):
     for folder in ("zk1/data", "zk1/txn log"):
         (hosts / folder / "version-2").rename(hosts / folder / "version-2 old")
@@ -144,6 +147,7 @@ def test_collects_the_folders_that_were_set_aside(zabcheck, hosts):
     assert copies == {f"s1/version-2 old/{name}": content for name, content in DATA_FILES.items()}
 
 
+@pytest.mark.slow
 def test_only_notes_those_folders_on_a_server_that_serves(zabcheck, hosts):
     shutil.copytree(hosts / "zk1/data/version-2", hosts / "zk1/data/version-2.bak")
     (hosts / "zk1/filter").write_text(
@@ -155,6 +159,7 @@ def test_only_notes_those_folders_on_a_server_that_serves(zabcheck, hosts):
     assert not any(".bak" in name for name in read_archive())
 
 
+@pytest.mark.slow
 def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
     (hosts / "zk3/hook").write_text("sleep 0.05")
     assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 0
@@ -169,6 +174,7 @@ def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
         assert ["for file in acceptedEpoch currentEpoch;" in command for command in reads] == [True]
 
 
+@pytest.mark.slow
 def test_finds_the_other_hosts_and_keeps_the_user_name(zabcheck, hosts):
     with (hosts / "zk1/zoo.cfg").open("a") as config:
         config.write("server.1=0.0.0.0:1:2\nserver.4=-oProxyCommand=x:1:2\nserver.5=$(x):1:2\nserver.6=bad\n")
@@ -182,6 +188,7 @@ def test_finds_the_other_hosts_and_keeps_the_user_name(zabcheck, hosts):
     assert [name for name in read_archive() if name.startswith("s3/")] == ["s3/srvr.txt"]
 
 
+@pytest.mark.slow
 def test_names_a_configured_member_that_was_not_given(zabcheck, hosts):
     outcome = zabcheck("collect", "--kubectl", "zk1", "typo", "zk2", *OPTIONS)
     assert outcome.status == 3
@@ -189,6 +196,7 @@ def test_names_a_configured_member_that_was_not_given(zabcheck, hosts):
     assert "server 3 (zk3) is configured but missing" in outcome.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("transport", ["docker", "kubectl"])
 def test_stopped_container_has_a_log_and_a_failed_probe(zabcheck, hosts, transport):
     (hosts / "zk2/stopped").write_text("exited")
@@ -197,8 +205,14 @@ def test_stopped_container_has_a_log_and_a_failed_probe(zabcheck, hosts, transpo
     assert read_probes()["s2"] == "# failed: the container is not running (exited)\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("command", "probe"), [("", "# unknown: "), ("/dev/tcp", "# unknown: "), ("snapshot.0", "# failed: ")]
+    ("command", "probe"),
+    [
+        ("", "# unknown: "),
+        pytest.param("/dev/tcp", "# unknown: ", marks=pytest.mark.long),
+        pytest.param("snapshot.0", "# failed: ", marks=pytest.mark.long),
+    ],
 )
 def test_gives_up_on_a_hung_transport(zabcheck, hosts, monkeypatch, command, probe):
     """The timeout applies only once the transport hangs, however slow the machine is."""
@@ -219,6 +233,7 @@ def test_gives_up_on_a_hung_transport(zabcheck, hosts, monkeypatch, command, pro
     assert {name[:2] for name in read_archive() if "version-2" in name} == {"s1", "s3"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("signum", [signal.SIGINT, signal.SIGTERM])
 @pytest.mark.linux("/proc")
 def test_interruption_leaves_no_file_and_no_process(start, hosts, signum):
@@ -300,6 +315,7 @@ OUTPUTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("output", "keep"), [*zip(OUTPUTS, cycle(["size - 1", "size / 2", "0"]), strict=False)]
 )
@@ -319,13 +335,17 @@ def test_an_output_that_is_cut_short_is_left_out_and_reported(zabcheck, hosts, o
     assert gaps[0].endswith("the output was cut short")
 
 
+@pytest.mark.slow
 def test_a_probe_that_is_cut_short_proves_nothing(zabcheck, hosts):
     cut_outputs(hosts / "zk2", "*/dev/tcp*", "size - 5")
     assert zabcheck("collect", "--kubectl", "zk2", *OPTIONS).status == 3
     assert read_probes()["s2"] == "# unknown: the output was cut short\n"
 
 
-@pytest.mark.parametrize("pattern", ["*version-2/log.1*", "'cat logs/'*"])
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "pattern", ["*version-2/log.1*", pytest.param("'cat logs/'*", marks=pytest.mark.long)]
+)
 def test_an_output_that_is_cut_short_once_is_read_again(zabcheck, hosts, pattern):
     cut_outputs(hosts / "zk2", pattern, "size / 2", once=True)
     assert zabcheck("collect", "--kubectl", *MEMBERS, *OPTIONS).status == 0
@@ -336,7 +356,13 @@ def test_an_output_that_is_cut_short_once_is_read_again(zabcheck, hosts, pattern
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("keep", ["size > 800 ? size * 9 / 10 : size", "size > 20000 ? 20000 : size"])
+@pytest.mark.parametrize(
+    "keep",
+    [
+        pytest.param("size > 800 ? size * 9 / 10 : size", marks=pytest.mark.long),
+        "size > 20000 ? 20000 : size",
+    ],
+)
 def test_a_lossy_transport_does_not_make_sound_servers_look_damaged(zabcheck, monkeypatch, keep):
     assert zabcheck("demo", "discarded-write", "--quiet").status == 0
     hosts = install_mocks(monkeypatch)
@@ -356,7 +382,8 @@ def test_a_lossy_transport_does_not_make_sound_servers_look_damaged(zabcheck, mo
     assert "the archive is incomplete: zk1: cannot copy" in " ".join(outcome.out.split())
 
 
-@pytest.mark.parametrize("elections", [1, 2])
+@pytest.mark.slow
+@pytest.mark.parametrize("elections", [pytest.param(1, marks=pytest.mark.long), 2])
 def test_an_election_after_one_member_is_copied_repeats_the_copy_of_all(zabcheck, hosts, elections):
     """The election comes when zk1 and zk2 are copied. Only zk1 takes part, but all three have new transactions."""
     (hosts / "zk3/hook").write_text(f"""case $* in *snapshot.0*)
@@ -382,6 +409,7 @@ def test_an_election_after_one_member_is_copied_repeats_the_copy_of_all(zabcheck
         assert "zk1: the epochs changed during the repeated copy" in " ".join(validate(zabcheck)["remarks"])
 
 
+@pytest.mark.slow
 def test_the_epochs_are_read_before_the_probe(zabcheck, hosts):
     """Otherwise, probes from before and after an election could show two leaders."""
     steps = hosts / "steps"
@@ -391,6 +419,7 @@ def test_the_epochs_are_read_before_the_probe(zabcheck, hosts):
     assert steps.read_text().split() == ["epochs", "probe", "epochs"]
 
 
+@pytest.mark.slow
 def test_an_empty_container_log_is_a_gap(zabcheck, hosts):
     (hosts / "zk2/logs/zookeeper.log").write_text("")
     assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 3
@@ -401,6 +430,7 @@ def test_help_says_that_the_archive_holds_all_values(zabcheck):
     assert "holds all znode values" in " ".join(zabcheck("collect", "--help").out.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("config", "logs"),
     [
@@ -435,6 +465,7 @@ def test_finds_the_configuration_and_the_logs(zabcheck, hosts, config, logs):
     }
 
 
+@pytest.mark.slow
 def test_names_from_a_server_are_data(zabcheck, hosts):
     names = ["a'; echo >injected; '.log", "$(echo >injected).log", "-n \\ *.log", "\x1b[2J.log"]
     for name in names:
@@ -451,6 +482,7 @@ def test_names_from_a_server_are_data(zabcheck, hosts):
     assert "duplicate_id" in [problem["kind"] for problem in problems]
 
 
+@pytest.mark.slow
 def test_validates_a_standalone_server_under_the_default_name(zabcheck, hosts):
     (hosts / "zk1/data/myid").unlink()
     (hosts / "zk1/zoo.cfg").write_text("dataDir=data\n")
@@ -461,12 +493,14 @@ def test_validates_a_standalone_server_under_the_default_name(zabcheck, hosts):
     assert json.loads(zabcheck(*command, "--json", "-").out)["incident"]["anonymous"] == 0
 
 
+@pytest.mark.slow
 def test_text_from_a_login_script_is_not_copied(zabcheck, hosts):
     (hosts / "zk2/hook").write_text("echo Welcome")
     assert zabcheck("collect", *MEMBERS, *OPTIONS).status == 3
     assert [name for name in read_archive() if name.startswith("s2/")] == ["s2/srvr.txt"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -490,6 +524,7 @@ def test_error_leaves_all_files_unchanged(zabcheck, hosts, arguments):
     ]
 
 
+@pytest.mark.slow
 def test_the_marker_lists_the_disks_that_were_read(zabcheck, hosts):
     (hosts / "zk1/logs/zookeeper.log").write_text("")
     (hosts / "zk3/stopped").touch()

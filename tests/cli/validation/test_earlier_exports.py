@@ -65,6 +65,7 @@ def edit_lines(name, edit):
     Path("edited.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", ["run.jsonl", "run.itf.json"])
 @pytest.mark.parametrize(
     ("correction", "status"),
@@ -90,6 +91,7 @@ def test_a_witness_keeps_its_verdict_or_is_inconclusive(zabcheck, correction, st
     assert (found, CHANGE in text) == (status, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("correction", "status"), [("effect", 1), ("violation", 3)])
 def test_a_counterexample_in_the_format_of_0_1_0_never_passes(zabcheck, correction, status):
     def strip(lines):
@@ -128,6 +130,7 @@ def test_an_edited_trace_of_the_current_version_is_rejected(zabcheck, edit, reas
     assert reason in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--redact",)])
 def test_a_counterexample_that_a_correction_disabled_is_inconclusive(zabcheck, options):
     status, properties, text = validate(zabcheck, EXPORTS / "a4ecc25-counterexample.jsonl", *options)
@@ -136,11 +139,13 @@ def test_a_counterexample_that_a_correction_disabled_is_inconclusive(zabcheck, o
     assert "step 19, learner_process_proposal(1, 3), is not enabled" in text
 
 
+@pytest.mark.slow
 def test_a_walk_with_the_earlier_send_order_conforms(zabcheck):
     status, _, text = validate(zabcheck, EXPORTS / "74528c5-walk.jsonl")
     assert (status, "its steps were replayed" in text) == (0, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "status"), [(2, 1), (3, 3)])
 def test_an_export_of_0_2_0_has_the_version_of_that_release(zabcheck, monkeypatch, version, status):
     monkeypatch.setattr("zabcheck.model.zookeeper.model.version", version)

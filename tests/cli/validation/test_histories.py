@@ -62,12 +62,14 @@ def test_unknown_outcomes_alone_are_no_pass():
     assert api.validate(write(write_edn("0 invoke write 1", "0 info write 1"))).verdict == "inconclusive"
 
 
+@pytest.mark.slow
 def test_a_time_limit_is_inconclusive(zabcheck):
     outcome = zabcheck("validate", write(HARD), "--max-seconds", 0.2, "--max-states", 10**9)
     assert outcome.status == 3
     assert "time limit" in outcome.out
 
 
+@pytest.mark.slow
 def test_reports_have_the_prefix_and_keep_text_as_text(zabcheck):
     value = '"</text><script>&\\u001b"'
     text = STALE.replace("[1 2]", f"[1 {value}]")
@@ -93,11 +95,13 @@ def test_reports_have_the_prefix_and_keep_text_as_text(zabcheck):
     assert "</text><script>&" in bars[1][0].text
 
 
+@pytest.mark.slow
 def test_a_compressed_history_on_standard_input(zabcheck, monkeypatch):
     monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=io.BytesIO(gzip.compress(STALE.encode()))))
     assert "read 1 cannot follow" in zabcheck("validate", "-").out
 
 
+@pytest.mark.slow
 def test_the_folder_of_a_test_is_one_history(zabcheck):
     write(STALE, "store/history.edn")
     write("0\t:invoke\t:write\t1\n", "store/history.txt")
@@ -109,6 +113,7 @@ def test_the_folder_of_a_test_is_one_history(zabcheck):
     assert zabcheck("validate", "--each", "store/other", "store/history.edn").status == 1
 
 
+@pytest.mark.slow
 def test_a_run_without_a_readable_history_is_not_left_out(zabcheck):
     write(VALID, "store/first/history.edn")
     write("binary", "store/first/test.jepsen")
@@ -117,6 +122,7 @@ def test_a_run_without_a_readable_history_is_not_left_out(zabcheck):
     assert "store/second/test.jepsen" in zabcheck("validate", "store").err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("consistency", ["zookeeper", "linearizable"])
 def test_only_a_pass_of_zookeepers_model_disclaims_durability(zabcheck, consistency):
     for text, is_pass in ((VALID, True), (write_edn("0 invoke read nil", "0 ok read 0"), False)):
@@ -135,6 +141,7 @@ def test_an_unreadable_file_beside_the_history_is_no_pass():
     assert api.validate("store").verdict == "inconclusive"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -180,6 +187,7 @@ EPHEMERAL = {"args": {"ephemeral": True}}
 NUMBERED = {"path": "/a0000000001"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("requests", "is_linearizable", "is_zookeeper"),
     [

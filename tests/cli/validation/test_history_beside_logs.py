@@ -40,6 +40,7 @@ def write_store(files, recording="healthy"):
     return "store"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "verdict", "reason"),
     [
@@ -87,11 +88,13 @@ def test_all_reports_have_the_verdict_of_the_history(zabcheck, files, verdict, r
     assert reason in document["reason"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_each_form_is_checked(form):
     assert api.validate(write_store({"history": FORMS[form]})).history.history.operations
 
 
+@pytest.mark.slow
 def test_the_gate_fails_unless_the_history_conforms(zabcheck, monkeypatch, tmp_path):
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     write('[[validate]]\nrecordings = "run*"\nexpect = "conforms"\n', "zabcheck.toml")
@@ -103,6 +106,7 @@ def test_the_gate_fails_unless_the_history_conforms(zabcheck, monkeypatch, tmp_p
     assert "durability" in cells[0]["not_covered"][0]
 
 
+@pytest.mark.slow
 def test_the_options_replace_the_defaults(zabcheck):
     write_store({"history.edn": write_edn(*READS_ZERO)})
     assert [zabcheck("validate", "store", "--initial", each).status for each in ("0", "nil", "[")] == [
@@ -114,12 +118,14 @@ def test_the_options_replace_the_defaults(zabcheck):
     assert api.validate("store", consistency="linearizable").violates("Linearizability")
 
 
+@pytest.mark.slow
 def test_a_violation_is_shown_instead_of_the_read_of_the_initial_value(zabcheck):
     run = zabcheck("validate", write_store({"history.edn": write_edn(*READS_ZERO, *MISSED_WRITE)}))
     assert "read 1 cannot follow" in run.out
     assert "no initial value makes the history valid" in run.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("recording", ["lost-write", "no-quorum"])
 @pytest.mark.parametrize("text", [VALID, UNSUPPORTED, HARD], ids=["valid", "unsupported", "hard"])
 def test_the_history_does_not_hide_the_result_of_the_logs(recording, text):
@@ -132,6 +138,7 @@ def test_the_history_does_not_hide_the_result_of_the_logs(recording, text):
     assert outcome.history.verdict == ("conforms" if text == VALID else "inconclusive")
 
 
+@pytest.mark.slow
 def test_the_logs_are_validated_before_the_history_uses_up_the_time():
     write_store({"history.edn": HARD}, "no-quorum")
     outcome = api.validate("store", initial="nil", limits=api.Limits(seconds=1, states=10**9))
@@ -151,23 +158,27 @@ def test_logs_of_unknown_servers_select_zookeepers_model_too(zabcheck):
     assert re.search("History: +conforms", run.out)
 
 
+@pytest.mark.slow
 def test_a_compressed_history_in_an_archive():
     Path(write_store({}), "history.edn.gz").write_bytes(gzip.compress(INVALID.encode()))
     assert api.validate(shutil.make_archive("run", "gztar", "store")).violates("ZooKeeperConsistency")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["history.edn", "jepsen.log"])
 def test_a_broken_link_to_the_history_is_no_pass(name):
     Path(write_store({}), name).symlink_to("missing")
     assert api.validate("store").status == "inconclusive"
 
 
+@pytest.mark.slow
 def test_following_the_logs_is_no_pass(zabcheck):
     run = zabcheck("validate", write_store({"history.edn": INVALID}), "--follow", "--max-seconds", 0.5)
     assert run.status == 3
     assert "`--follow` does not check the Jepsen history" in run.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entries", "status"),
     [

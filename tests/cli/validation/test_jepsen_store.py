@@ -11,7 +11,7 @@ import zabcheck as api
 from tests.cli.validation.test_history_beside_logs import INVALID, MISSED_WRITE, OWN_WRITES, write_store
 from tests.traces.readers.test_jepsen import FORMS, write_edn
 
-pytestmark = pytest.mark.usefixtures("in_tmp_path")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
 PREFIX = write_edn(*OWN_WRITES)
 KEYED = write_edn(*(f"0 {kind} write [{key} 1]" for key in (1, 2) for kind in ("invoke", "ok")))

@@ -47,6 +47,7 @@ def _write_inputs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         Path(name).write_text(text, encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_writes_every_report(zabcheck: Callable[..., Any]) -> None:
     reports = ("--json", "r.json", "--html", "r.html", "--junit", "r.xml", "--evidence", "proof", "--verbose")
     result = zabcheck("validate", "t.jsonl", "--servers", 3, "--model=kv.py", "--logged", "all", *reports)
@@ -62,6 +63,7 @@ def test_writes_every_report(zabcheck: Callable[..., Any]) -> None:
     assert (failed.get("file"), failed.get("line")) == ("t.jsonl", "2")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "status", "text"),
     [
@@ -82,6 +84,7 @@ def test_options(zabcheck: Callable[..., Any], arguments: str, status: int, text
     assert text in outcome.out + outcome.err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["run.jsonl", "run.itf.json"])
 def test_an_export_needs_the_users_model(zabcheck: Callable[..., Any], name: str) -> None:
     assert zabcheck("check", "race.py", *CHECK, "--export", name).status == 1
@@ -91,6 +94,7 @@ def test_an_export_needs_the_users_model(zabcheck: Callable[..., Any], name: str
     assert "but --model defines 'kv'" in zabcheck("validate", name, "--model", "kv.py").err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["run.jsonl", "run.itf.json"])
 def test_an_export_records_scope_and_variant(zabcheck: Callable[..., Any], name: str) -> None:
     zabcheck("check", "two-phase-commit", "--rms", 4, "--variant", "hasty", *CHECK, "--export", name)
@@ -101,6 +105,7 @@ def test_an_export_records_scope_and_variant(zabcheck: Callable[..., Any], name:
     assert api.validate(name).violates("consistent")
 
 
+@pytest.mark.slow
 def test_a_recorded_walk_keeps_its_variant(zabcheck: Callable[..., Any]) -> None:
     walk = ("--walks", 1, "--length", 30, "--engine", "interpreted", "--record", "walk.jsonl")
     zabcheck("simulate", "kv.py", "--variant", "careless", "--servers", 3, "--release", 1, *walk)
@@ -108,6 +113,7 @@ def test_a_recorded_walk_keeps_its_variant(zabcheck: Callable[..., Any]) -> None
     assert [finding.property for finding in outcome.findings] == ["one_leader"]
 
 
+@pytest.mark.slow
 def test_an_export_without_positions_has_the_same_report(zabcheck: Callable[..., Any]) -> None:
     def validate() -> tuple[str, dict[str, Any]]:
         result = zabcheck("validate", "run.jsonl", "--json", "r.json")
@@ -152,6 +158,7 @@ def test_a_trace_cannot_name_a_file_to_import(zabcheck: Callable[..., Any]) -> N
     assert not Path("imported").exists()
 
 
+@pytest.mark.slow
 def test_opens_an_event_file_of_an_earlier_release(zabcheck: Callable[..., Any]) -> None:
     Path("old.jsonl").write_text(
         '{"kind":"recording","track":"recording","seq":0,"model":"kv","bounds":{"servers":3},"schema":1}\n'

@@ -29,10 +29,12 @@ from zabcheck.traces.validate import validate_recording
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[3]
 RECORDINGS = (
     "src/zabcheck/recordings/lost-write.zip",
-    pytest.param("tests/data/recordings/trunc-then-snap.tar.gz", marks=pytest.mark.slow),
+    "tests/data/recordings/trunc-then-snap.tar.gz",
 )
 REPORT_OPTIONS = ("json", "junit", "sarif", "markdown", "html", "evidence")
 EXPORT_SUFFIXES = ("svg", "steps.svg", "mmd", "shiviz", "itf.json")
@@ -54,7 +56,7 @@ def find_identifiers(recording: str) -> Iterator[str]:
             yield from (word for word in words if len(word) > 3 and not word.isalpha())
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("src/zabcheck/recordings/lost-write.zip")
 @pytest.mark.parametrize("recording", RECORDINGS)
 def test_no_output_contains_identifiers(
     recording: str, tmp_path: Path, zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch
@@ -156,10 +158,11 @@ def run_with_all_outputs(zabcheck: Callable[..., Any], marker: str, path: str) -
     return runs[0].status, outputs | {file.name: file.read_text(encoding="utf-8") for file in files}
 
 
+@pytest.mark.long_cases("logs-qzmarker", "archive-2125550199")
 @pytest.mark.parametrize(
     ("kind", "marker"),
     # Unit tests try every marker in every field, so one marker for each kind of input suffices here.
-    [pytest.param(kind, marker, marks=pytest.mark.slow) for kind, marker in zip(WRITERS, cycle(MARKERS))],
+    list(zip(WRITERS, cycle(MARKERS))),
 )
 def test_no_output_contains_a_marker(
     kind: str, marker: str, tmp_path: Path, zabcheck: Callable[..., Any], monkeypatch: pytest.MonkeyPatch

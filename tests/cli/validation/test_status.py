@@ -54,9 +54,7 @@ EXPECTED = {
 }
 REAL = ("returned-write", "lost-write")
 # The real recordings take about a second per validation.
-every_case = pytest.mark.parametrize(
-    "case", [pytest.param(case, marks=[pytest.mark.slow] * (case in REAL)) for case in EXPECTED]
-)
+every_case = pytest.mark.parametrize("case", EXPECTED)
 
 
 def write_recording(case: str, name: str = "r") -> Path:
@@ -115,6 +113,7 @@ def test_the_most_severe_status_applies():
         assert outcome.status == status
 
 
+@pytest.mark.slow
 @every_case
 def test_terminal_starts_with_the_status(zabcheck, case):
     write_recording(case)
@@ -124,6 +123,7 @@ def test_terminal_starts_with_the_status(zabcheck, case):
         assert result.out.startswith(EXPECTED[case].first_words)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", [case for case in EXPECTED if case not in (*REAL, "unusable-capture")])
 def test_follow_starts_and_ends_with_the_status(zabcheck, monkeypatch, case):
     monkeypatch.setattr("zabcheck.cli.validation.follow._FollowedPaths.has_ended", True)
@@ -141,6 +141,7 @@ def test_demo_prints_the_status(zabcheck, case):
     assert result.out.startswith(EXPECTED[case].first_words.replace(" r: ", f" {case}: "))
 
 
+@pytest.mark.slow
 @every_case
 def test_report_files_start_with_the_status(zabcheck, case):
     write_recording(case)
@@ -187,6 +188,7 @@ def test_report_files_start_with_the_status(zabcheck, case):
     assert Path("r.md").read_text(encoding="utf-8").startswith(f"### r\n\n**{status}**: ")
 
 
+@pytest.mark.slow
 @every_case
 def test_explorer_shows_the_status(case):
     folder = write_recording(case)
@@ -195,6 +197,7 @@ def test_explorer_shows_the_status(case):
     assert (about["story"] is not None) == (EXPECTED[case].exit_code in (1, 4))
 
 
+@pytest.mark.slow
 @every_case
 @pytest.mark.parametrize("assertion", ["healthy", "conforms"])
 def test_pytest_assertions_follow_the_status(case, assertion):
@@ -212,6 +215,7 @@ def test_pytest_assertions_follow_the_status(case, assertion):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(
     "cases",
     [
@@ -241,6 +245,7 @@ def test_gate_follows_the_status_with_and_without_its_cache(zabcheck, cases):
             assert cell["status"] == "undecided" or cell["reason"].startswith(f"{EXPECTED[case].status}: ")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content"),
     [
@@ -270,6 +275,7 @@ def test_unusable_file_is_named_and_rules_out_healthy(zabcheck, name, content):
     )
 
 
+@pytest.mark.slow
 def test_every_unusable_capture_is_named_during_an_outage(zabcheck):
     captures = [f"r/peers{number}.pcap" for number in range(6)]
     write_recording("no-quorum")
@@ -280,6 +286,7 @@ def test_every_unusable_capture_is_named_during_an_outage(zabcheck):
     assert [capture for capture in captures if capture in result.out] == captures
 
 
+@pytest.mark.slow
 def test_headline_names_an_unavailable_server_once(zabcheck):
     folder = write_recording("emptied")
     (folder / "s1/srvr.txt").write_text("This ZooKeeper instance is not currently serving requests\n")
@@ -288,6 +295,7 @@ def test_headline_names_an_unavailable_server_once(zabcheck):
     assert result.out.count("server 1") == 1
 
 
+@pytest.mark.slow
 def test_unrelated_file_is_named_and_leaves_the_status(zabcheck):
     (write_recording("healthy") / "heap.hprof").write_bytes(b"JAVA PROFILE 1.0.2\x00")
     result = zabcheck("validate", "r")

@@ -13,8 +13,6 @@ from zabcheck.reports.text.advice import ADVICE_TEMPLATES
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, SYMPTOMS, Impact, Message, Symptom
 
-pytestmark = pytest.mark.quick
-
 # A serving ensemble stays healthy, unless the line shows lost transactions or a dead thread.
 STATUS_BY_SYMPTOM = {"zxid out of order": 3, "client zxid ahead": 1, "out of memory": 4}
 
@@ -57,6 +55,7 @@ def test_example_shows_its_symptom(name, logger, text):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMPTOMS)
 @pytest.mark.usefixtures("follow_clock")
 def test_every_output_shows_the_symptom(name, zabcheck, golden):

@@ -58,6 +58,7 @@ def silent(tmp_path: Path) -> Path:
     return path
 
 
+@pytest.mark.slow
 def test_conforming_recording_exits_0(zabcheck, conforming: Path, golden_output) -> None:
     outcome = zabcheck("validate", conforming.name, "--quiet")
     assert (outcome.status, outcome.err) == (0, "")
@@ -65,6 +66,7 @@ def test_conforming_recording_exits_0(zabcheck, conforming: Path, golden_output)
     golden_output(zabcheck("validate", conforming.name, "--verbose"))
 
 
+@pytest.mark.slow
 def test_lists_unrecognized_files(zabcheck, conforming: Path, golden_output) -> None:
     folder = conforming.parent
     (folder / "shopping.txt").write_text("bread\n")
@@ -75,6 +77,7 @@ def test_lists_unrecognized_files(zabcheck, conforming: Path, golden_output) -> 
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_violating_recording_exits_1(zabcheck, violating: Path, golden_output) -> None:
     outcome = zabcheck("validate", violating.name)
     assert outcome.status == 1
@@ -84,17 +87,20 @@ def test_violating_recording_exits_1(zabcheck, violating: Path, golden_output) -
     assert max(map(len, outcome.out.splitlines())) <= 100
 
 
+@pytest.mark.slow
 def test_verbose_shows_the_lifecycle_of_the_lost_transaction(zabcheck, monkeypatch, golden_output) -> None:
     monkeypatch.chdir(ROOT / "src/zabcheck/recordings")
     golden_output(zabcheck("validate", "lost-write.zip", "--verbose"))
 
 
+@pytest.mark.slow
 def test_recording_without_evidence_is_inconclusive(zabcheck, silent: Path, golden_output) -> None:
     outcome = zabcheck("validate", silent.name, "--verbose")
     assert outcome.status == 3
     golden_output(outcome)
 
 
+@pytest.mark.slow
 def test_json_reports_rejection_and_coverage(zabcheck: Callable[..., Any], violating: Path) -> None:
     outcome = zabcheck("validate", violating, "--json", "-")
     assert outcome.status == 1
@@ -111,6 +117,7 @@ def test_json_reports_rejection_and_coverage(zabcheck: Callable[..., Any], viola
     assert "heal" in result["coverage"]["transitions"]["never"]
 
 
+@pytest.mark.slow
 def test_each_validates_recordings_separately(
     zabcheck: Callable[..., Any], conforming: Path, violating: Path
 ) -> None:
@@ -121,6 +128,7 @@ def test_each_validates_recordings_separately(
     assert result["coverage"] == result["recordings"][0]["coverage"]
 
 
+@pytest.mark.slow
 def test_exported_events_give_the_same_verdict(
     zabcheck: Callable[..., Any], violating: Path, tmp_path: Path, golden
 ) -> None:
@@ -132,6 +140,7 @@ def test_exported_events_give_the_same_verdict(
     assert json.loads(revalidated.out)["properties"]["TotalOrder"] == "violated"
 
 
+@pytest.mark.slow
 def test_trace_prints_timeline(zabcheck, conforming: Path, golden_output) -> None:
     outcome = zabcheck("trace", conforming.name)
     assert outcome.status == 0
@@ -176,6 +185,7 @@ def test_empty_transaction_log_without_server_id_is_inconclusive(zabcheck, tmp_p
     assert (outcome.status, outcome.err) == (3, "")
 
 
+@pytest.mark.slow
 def test_conflicting_configurations_make_quorum_findings_inconclusive(
     zabcheck, tmp_path: Path, violating: Path, golden
 ) -> None:
@@ -204,12 +214,13 @@ def test_limit_makes_verdict_inconclusive(zabcheck, conforming: Path, golden_out
     golden_output(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "point",
     [
         "zabcheck.traces.validate:<module>",
-        "zabcheck.traces.ingest.recording:open_recording",
-        "zabcheck.traces.validate:validate_recording",
+        pytest.param("zabcheck.traces.ingest.recording:open_recording", marks=pytest.mark.long),
+        pytest.param("zabcheck.traces.validate:validate_recording", marks=pytest.mark.long),
     ],
 )
 def test_interrupt_before_reading_aborts(conforming, point):
@@ -217,6 +228,7 @@ def test_interrupt_before_reading_aborts(conforming, point):
     assert (process.returncode, process.stdout, process.stderr) == (3, "", "zabcheck: interrupted\n")
 
 
+@pytest.mark.slow
 def test_interrupted_while_reading_reports_a_partial_result(tmp_path):
     events = [
         HEADER,
@@ -236,6 +248,7 @@ def test_timeline_prints_zxids_in_hex(zabcheck: Callable[..., Any], conforming: 
     assert hex(ONE + 1) in zabcheck("trace", conforming).out
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 def test_recorded_walk_conforms_unless_a_step_is_disabled(zabcheck: Callable[..., Any], golden) -> None:
     walk = Path("walk.jsonl")
@@ -262,6 +275,7 @@ def test_recorded_walk_conforms_unless_a_step_is_disabled(zabcheck: Callable[...
     golden(mask_line_numbers(mask_measurements(outcome.out)))
 
 
+@pytest.mark.slow
 def test_reads_voters_from_archived_configuration(tmp_path: Path) -> None:
     packed = Path(__file__).parents[2] / "data" / "recordings" / "observer-and-follower-killed.tar.gz"
     report = tmp_path / "report.json"

@@ -9,7 +9,7 @@ from zabcheck.conformance.builds import activity
 from zabcheck.conformance.builds.activity import SAMPLE_INTERVAL, IdleClock
 from zabcheck.implementation.errors import ServerError
 
-pytestmark = pytest.mark.skipif(not activity.PROC.is_dir(), reason="needs /proc")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(not activity.PROC.is_dir(), reason="needs /proc")]
 
 
 @pytest.fixture

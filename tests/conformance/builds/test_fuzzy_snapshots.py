@@ -51,6 +51,7 @@ def test_zookeeper_writes_the_same_snapshots(tmp_path):
         assert read_snapshot(ours) == read_snapshot(ours.with_name("real"))
 
 
+@pytest.mark.long_except("Debian-replay-fails-on-acl")
 @pytest.mark.parametrize("schedule", SNAPSHOT_SCHEDULES, ids=lambda schedule: schedule.bug)
 @pytest.mark.parametrize("build", list_tested_builds())
 def test_build_shows_the_bugs_of_its_release(build, schedule, folder):
@@ -108,6 +109,7 @@ def cancel(folder):
         run_schedule(FAILS, DEBIAN_JAR_DIR, folder, interrupt)
 
 
+@pytest.mark.long_except("kill_the_server", "cancel")
 @pytest.mark.parametrize(
     "disturb", [write_after_the_snapshot, show_another_symptom, serve_another_acl, kill_the_server, cancel]
 )

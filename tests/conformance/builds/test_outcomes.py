@@ -17,14 +17,12 @@ from zabcheck.model.zookeeper.catalog.releases import list_release_bugs, list_un
 KEY = ("3.9.6", "ZOOKEEPER-4643", "epoch-before-log")
 
 
-@pytest.mark.quick
 def test_every_schedule_is_decided_on_every_release():
     decided = {key for key, outcome in load_outcomes().items() if outcome is not Outcome.UNDECIDED}
     expected = {(release, *schedule) for release in RELEASES for schedule in SCHEDULES}
     assert decided == expected, "run `python -m tests.conformance.builds.outcomes --bug BUG`"
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize("release", RELEASES)
 def test_bug_is_reproduced_exactly_where_the_catalog_lists_it(release):
     cataloged = {bug.name for bug in (*list_release_bugs(release), *list_unmodeled_bugs(release))}
@@ -34,14 +32,13 @@ def test_bug_is_reproduced_exactly_where_the_catalog_lists_it(release):
     }
 
 
-@pytest.mark.quick
 def test_a_bug_without_an_issue_names_the_releases_on_which_it_was_measured():
     for (release, name), outcome in combine_variants(load_outcomes()).items():
         bug = find_bug(name)
         assert bug.url or (release in bug.reproduced_on) == (outcome is Outcome.REPRODUCED), (release, name)
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("3.8.6-trunc-after-snap")
 @pytest.mark.servers
 @pytest.mark.parametrize("bug", ["unapplied-diff", "trunc-after-snap"])
 @pytest.mark.parametrize("release", PINNED)

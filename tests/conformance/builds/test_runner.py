@@ -37,7 +37,6 @@ def folder(tmp_path):
     assert list_apache_servers(tmp_path) == []
 
 
-@pytest.mark.always  # these builds synchronize a learner in three different ways
 @pytest.mark.parametrize("build", list_tested_builds())
 def test_lost_write_is_reproduced(build, folder):
     progress = []
@@ -54,7 +53,6 @@ def test_lost_write_is_reproduced(build, folder):
     assert re.search(r"(?m)^\S+ \S+ \[myid:1\] - INFO  \[main:(o\.a\.z\.s\.q\.)?QuorumPeerMain@\d+\] - ", log)
 
 
-@pytest.mark.always
 @pytest.mark.parametrize("thread", ["events", "packets"])
 def test_an_exception_in_a_debugger_thread_ends_the_schedule_with_its_reason(thread, folder, monkeypatch):
     def fail(*_):
@@ -159,6 +157,7 @@ def occupy_a_port(folder):
             run_schedule(LOST_WRITE, DEBIAN_JAR_DIR, folder)
 
 
+@pytest.mark.long_except("occupy_a_port")
 @pytest.mark.parametrize("disturb", [occupy_a_port, kill_a_server, cancel, run_without_crash])
 def test_disturbed_run_is_not_reported_as_a_bug_and_leaves_no_process(disturb, folder):
     disturb(folder)

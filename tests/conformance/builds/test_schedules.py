@@ -34,6 +34,7 @@ def violates(run, name):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("schedule", SCHEDULES, ids=lambda schedule: f"{schedule.bug}.{schedule.variant}")
 def test_schedule_violates_its_property_in_an_affected_release(schedule):
     run = Script(schedule.options, schedule.violates)
@@ -45,6 +46,7 @@ def test_schedule_violates_its_property_in_an_affected_release(schedule):
     assert schedule.judge in JUDGES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "bug",
     ["epoch-strands-server", "reconfig-leader-removed", "reconfig-stalls-writes", "reconfig-strands-server"],
@@ -58,6 +60,7 @@ def test_model_recovers_from_a_liveness_schedule_once_the_bug_is_fixed(bug):
     assert not violates(run, schedule.violates)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["unapplied-diff", "trunc-after-snap"])
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_schedule_needs_its_bug_and_no_other(bug, has_bug):

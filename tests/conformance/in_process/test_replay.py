@@ -94,6 +94,9 @@ def replay_on_servers(run: ReplayedRun, folder: Path) -> ServerReplayResult:
     return replay_in_process(run.evaluator, run.path, run.states, folder)
 
 
+@pytest.mark.long_except(
+    "ZOOKEEPER-790 Leadership2", "ZOOKEEPER-975 DecisionSupport", "ZOOKEEPER-1419 NoVoteCircle"
+)
 @pytest.mark.parametrize("case", CASES, ids=str)
 def test_replays_the_counterexample_of_a_bug(case: Case, tmp_path: Path) -> None:
     run = find_counterexample(case)
@@ -114,6 +117,7 @@ def test_replays_the_counterexample_of_a_bug(case: Case, tmp_path: Path) -> None
     assert (case.seen in violated) if case.seen else not violated, (violated, outcome.reason)
 
 
+@pytest.mark.long_cases("ZOOKEEPER-1154 P2", "ZOOKEEPER-2845 P1s", "ZOOKEEPER-4882 LogContiguity")
 @pytest.mark.parametrize("case", [case for case in CASES if case.seen], ids=str)
 def test_same_steps_conform_without_the_bug(case: Case, tmp_path: Path) -> None:
     run = find_counterexample(case)
@@ -133,7 +137,7 @@ LONGER = Case("ZOOKEEPER-1136", "CommittedLogDurability")
 @pytest.mark.parametrize(
     ("owner", "name", "broken"),
     [
-        pytest.param(Database, "apply", lambda *_: None, id="nothing is applied"),
+        pytest.param(Database, "apply", lambda *_: None, id="nothing is applied", marks=pytest.mark.long),
         pytest.param(TransactionLog, "commit", lambda *_: None, id="nothing is logged"),
         pytest.param(Storage, "write_epochs", lambda *_: None, id="epochs are not written"),
         pytest.param(entries, "encode_entry", lambda txn: b"?" * 32, id="proposals are corrupted"),
@@ -198,6 +202,7 @@ def generate_run(seed: int, scope: Scope, length: int) -> tuple[Evaluator, list[
 BOUNDS: dict[str, Any] = {"crashes": 2, "transactions": 2, "partitions": 1}
 
 
+@pytest.mark.long_except("fine-1")
 @pytest.mark.parametrize("seed", [1, 2, 9])
 @pytest.mark.parametrize(
     "scope",

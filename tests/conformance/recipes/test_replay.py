@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 STUCK_CLIENT_BUGS = [
     ("lock", "finds-without-sync"),
     ("lock", "creates-again"),
@@ -38,7 +40,7 @@ def find_counterexample(name: str, flaw: str) -> ReplayedRun:
     return replay_trace(model, prepare_query(model, {}, variant=[flaw]).varied_scope, trace)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("election-resigns-blindly")
 @pytest.mark.parametrize(("name", "flaw"), [*STUCK_CLIENT_BUGS[:2], ("election", "resigns-blindly")])
 def test_connection_loss_follows_the_clients_previous_step(name: str, flaw: str) -> None:
     run = find_counterexample(name, flaw)
@@ -61,6 +63,7 @@ def test_counter_overflow_cannot_be_replayed(golden) -> None:
     golden(explain_unsupported(shipped("lock"), find_counterexample("lock", "counter-at-limit")))
 
 
+@pytest.mark.long_except("ours-barrier-as-taught")
 @pytest.mark.servers
 @pytest.mark.parametrize(("name", "flaw"), STUCK_CLIENT_BUGS)
 @pytest.mark.parametrize("software", ["ours", "Apache's"])

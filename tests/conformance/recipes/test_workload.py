@@ -45,6 +45,7 @@ def run_workload(
         return workload.finish()
 
 
+@pytest.mark.long_cases("lock")
 @pytest.mark.parametrize("name", RECIPES)
 def test_recipes_conform_and_leave_nothing(
     shared_server: ServerProcess, client: KazooClient, tmp_path: Path, name: str

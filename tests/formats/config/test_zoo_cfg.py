@@ -204,6 +204,7 @@ addresses = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(
     st.builds(
         QuorumServer,

@@ -71,6 +71,7 @@ def read_or_refused(read: Callable[[], int | None]) -> int | None:
         return REFUSED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("content", "expected"), NUMBERS.items())
 def test_all_readers_agree_with_java(content: bytes, expected: int | None, tmp_path: Path) -> None:
     data = tmp_path / "version-2"
@@ -117,6 +118,7 @@ def test_rejects_file_without_a_number(golden) -> None:
     golden("\n".join(list_parse_errors()))
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=30))
 def test_arbitrary_bytes_parse_or_raise_unreadable(data: bytes) -> None:
     try:
@@ -126,6 +128,7 @@ def test_arbitrary_bytes_parse_or_raise_unreadable(data: bytes) -> None:
         assert str(error).isprintable()  # noqa: PT017
 
 
+@pytest.mark.slow
 @given(st.integers(-(2**63), 2**63 - 1))
 def test_number_round_trips(number: int) -> None:
     assert epoch_files.read_long(source_from_bytes("f", epoch_files.encode_long(number))) == number

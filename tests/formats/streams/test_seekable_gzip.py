@@ -18,6 +18,7 @@ CONTENT = b"".join(WORDS)
 COMPRESSED = gzip.compress(CONTENT[:30_000]) + gzip.compress(CONTENT[30_000:]) + bytes(512)
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(st.integers(0, len(CONTENT) + 100), st.integers(0, 5000)), max_size=20))
 def test_readers_sharing_an_index_seek_correctly(reads: list[tuple[int, int]]) -> None:
     index = GzipIndex(spacing=1000)

@@ -321,6 +321,7 @@ def test_absolute_limit_applies_only_to_compressed_files(
     assert len(read_all(plain)) == 2000
 
 
+@pytest.mark.slow
 def test_preallocated_log_is_not_treated_as_a_bomb(tmp_path: Path) -> None:
     (tmp_path / "a.tar.gz").write_bytes(make_tar({"log.1": bytes(2**25), "log.2": b"x"}, "w:gz"))
     assert [source.size for source in walk_sources(tmp_path)] == [2**25, 1]
@@ -345,6 +346,7 @@ def test_oversized_tar_name_is_rejected_before_reading(kind: bytes, tmp_path: Pa
     golden(errors[0])
 
 
+@pytest.mark.slow
 def test_unsupported_or_encrypted_zip_member_is_rejected(tmp_path: Path, golden) -> None:
     (tmp_path / "a.zip").write_bytes(make_zip({"x": b"1"}, zipfile.ZIP_LZMA))
     (source,) = walk_sources(tmp_path)

@@ -57,11 +57,13 @@ def test_decodes_packet_fields() -> None:
     assert [item.sid for item in decoded_items[1:]] == [None] * 6
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 10_000), max_size=60))
 def test_decoding_is_independent_of_chunk_boundaries(cuts: list[int]) -> None:
     assert decode_in_chunks(STREAM, cuts) == decode_in_chunks(STREAM)
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=100), st.integers(0, len(STREAM)))
 def test_arbitrary_quorum_bytes_decode_or_raise_decode_error(noise: bytes, offset: int) -> None:
     for data in (noise, STREAM[:offset] + noise + STREAM[offset + len(noise) :]):
@@ -161,6 +163,7 @@ def test_rejects_malformed_election_stream(raw: bytes) -> None:
         ElectionDecoder(from_initiator=True).feed(raw)
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=200), st.booleans())
 def test_arbitrary_election_bytes_decode_or_raise_decode_error(noise: bytes, from_initiator: bool) -> None:  # noqa: FBT001 - drawn
     for data in (noise, hello(1, b"a:1") + noise, hello(1, b"a:1") + buffer(noise)):

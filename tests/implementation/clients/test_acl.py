@@ -30,6 +30,7 @@ def test_ipv6_ids_depend_on_the_release(accepts_ipv6):
     assert {is_accepted("ip", network, accepts_ipv6=accepts_ipv6) for network in IPV6} == {accepts_ipv6}
 
 
+@pytest.mark.slow
 @given(st.ip_addresses(), st.data())
 def test_matches_networks_as_the_standard_library_does(address, data):
     bits = st.integers(0, address.max_prefixlen - 1)

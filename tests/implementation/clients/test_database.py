@@ -354,6 +354,7 @@ def test_ttl_and_unknown_create_modes_are_rejected(server: Server) -> None:
     assert server.execute(request(OpCode.CREATE, create("/c", flags=77))).code == ErrorCode.BAD_ARGUMENTS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100))
 def test_results_do_not_depend_on_when_transactions_are_applied(seed: int) -> None:
     random = Random(seed)

@@ -74,6 +74,7 @@ async def complete_in_order(order: Sequence[int]) -> tuple[list[int], list[str]]
     return [int.from_bytes(frame[:4], "big") for frame in frames], lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", list(permutations(range(3))), ids=str)
 def test_out_of_order_result_disconnects_client(order: tuple[int, ...], golden) -> None:
     xids, lines = asyncio.run(complete_in_order(order))

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(2)
 # Successive connections of one session.
 CONNECTIONS = 15
@@ -61,7 +63,6 @@ async def run_servers(folder: Path) -> AsyncIterator[tuple[int, list[int]]]:
             await asyncio.gather(*tasks)
 
 
-@pytest.mark.slow
 def test_pipelined_and_sequential_requests_get_same_responses(tmp_path: Path) -> None:
     async def run() -> None:
         async with run_servers(tmp_path) as (standalone_port, ports):
@@ -71,7 +72,6 @@ def test_pipelined_and_sequential_requests_get_same_responses(tmp_path: Path) ->
     asyncio.run(run())
 
 
-@pytest.mark.slow
 def test_reconnecting_client_gets_no_response_to_earlier_request(tmp_path: Path) -> None:
     """The client restarts its xids on each connection, as kazoo does."""
 

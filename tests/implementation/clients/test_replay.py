@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 from typing import TYPE_CHECKING, Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -106,6 +107,7 @@ def execute(steps: list[tuple[Request, int]]) -> tuple[Database, list[TxnEntry],
     return database, log, snapshots
 
 
+@pytest.mark.slow
 @given(STEPS)
 def test_prepared_transactions_succeed_and_log_replay_reproduces_state(
     steps: list[tuple[Request, int]],
@@ -117,6 +119,7 @@ def test_prepared_transactions_succeed_and_log_replay_reproduces_state(
     assert capture_state(replica) == capture_state(database)
 
 
+@pytest.mark.slow
 @given(STEPS, st.data())
 def test_snapshot_plus_overlapping_log_reproduces_state(
     steps: list[tuple[Request, int]], data: st.DataObject
@@ -130,6 +133,7 @@ def test_snapshot_plus_overlapping_log_reproduces_state(
     assert capture_state(replica) == capture_state(database)
 
 
+@pytest.mark.slow
 @given(STEPS)
 def test_snapshot_round_trips(steps: list[tuple[Request, int]]) -> None:
     database, _, _ = execute(steps)

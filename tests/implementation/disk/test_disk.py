@@ -77,6 +77,7 @@ def test_epoch_beyond_java_int_is_rejected(tmp_path: Path) -> None:
         entries.decode_entry(entries.encode_entry(txn(2**63)))
 
 
+@pytest.mark.slow
 def test_committed_records_are_readable_by_validator(tmp_path: Path) -> None:
     log = write_log(tmp_path, range(1, 200))
     log.close()
@@ -94,6 +95,7 @@ def test_committed_records_are_readable_by_validator(tmp_path: Path) -> None:
     assert log.read_last_zxid() == 199
 
 
+@pytest.mark.slow
 def test_log_grows_in_preallocation_steps(tmp_path: Path) -> None:
     log = write_log(tmp_path, range(1, 900), 2**16)
     assert log.list_files()[0].stat().st_size % 2**16 == 0
@@ -112,6 +114,7 @@ def test_log_opens_after_a_kill_before_the_header_of_a_new_file(tmp_path: Path, 
     assert read_zxids(log) == [1, 2]
 
 
+@pytest.mark.slow
 def test_each_sync_of_a_truncation_covers_one_file_from_the_end(tmp_path: Path, monkeypatch) -> None:
     """With two unsynced changes, a power loss could keep the older file's alone, and leave a hole."""
     for first in (1, 3, 5):
@@ -199,6 +202,7 @@ def test_snapshot_is_readable_by_validator(tmp_path: Path) -> None:
     assert recovered.tree.nodes == database.tree.nodes
 
 
+@pytest.mark.slow
 def test_corrupt_snapshot_is_skipped(tmp_path: Path) -> None:
     database = make_database()
     write_snapshot(tmp_path, 2, database.serialize())
@@ -223,6 +227,7 @@ def write_compressed_snapshot(folder: Path, zxid: int, suffix: str) -> Path:
     return path
 
 
+@pytest.mark.slow
 @with_each_compression
 def test_compressed_snapshot_is_loaded_unless_truncated(tmp_path: Path, suffix: str) -> None:
     write_snapshot(tmp_path, 0, Database().serialize())
@@ -338,6 +343,7 @@ def test_every_record_from_the_first_after_the_snapshot_is_applied(
     assert tuple(pack_zxid(txn.zxid) for txn in writes.reconstruct_log(database)) == applied
 
 
+@pytest.mark.slow
 def test_snapshot_dir_is_unlocked_if_log_dir_is_in_use(tmp_path: Path, golden) -> None:
     data, logs = tmp_path / "data", tmp_path / "logs"
     configuration = PeerConfiguration(1, data, logs, ensemble(1), {})

@@ -67,7 +67,7 @@ class Writer(threading.Thread):
         self.done += 1
 
 
-@pytest.mark.parametrize("kills", [3, 8])
+@pytest.mark.parametrize("kills", [3, pytest.param(8, marks=pytest.mark.long)])
 def test_nothing_acknowledged_is_lost_when_the_server_is_killed(tmp_path: Path, kills: int) -> None:
     server = ServerProcess(tmp_path, snapCount=100, maxClientCnxns=0).start()
     writers = [Writer(server, f"w{number}") for number in range(3)]

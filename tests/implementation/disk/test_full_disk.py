@@ -50,7 +50,7 @@ def enlarge(folder: Path) -> None:
     subprocess.run(["mount", "-o", "remount,size=64m", folder], check=True)
 
 
-@pytest.mark.parametrize("servers", [1, 3])
+@pytest.mark.parametrize("servers", [pytest.param(1, marks=pytest.mark.long), 3])
 def test_server_exits_on_full_disk_without_losing_writes(tmp_path: Path, servers: int) -> None:
     ports = free_ports(servers)
     layout = EnsembleLayout(tmp_path, servers, client_port=ports[0], tick=200, settings=("preAllocSize=64",))

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+@pytest.mark.slow
 def test_no_port_is_assigned_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     first = free_ports(60)[0]
     monkeypatch.setenv(

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
+@pytest.mark.long_cases("mixed")
 @pytest.mark.parametrize("software", [["ours"], ["ours", "installed"]], ids=["alone", "mixed"])
 def test_reconfig_under_load_loses_nothing(tmp_path: Path, software: list[str]) -> None:
     if "installed" in software and not is_installed():
@@ -118,7 +119,8 @@ def restart_sole_voter(ensemble, lines):
 
 
 @pytest.mark.parametrize(
-    ("scenario", "servers", "observers"), [(promote_without_follower, 3, 1), (restart_sole_voter, 2, 0)]
+    ("scenario", "servers", "observers"),
+    [(promote_without_follower, 3, 1), pytest.param(restart_sole_voter, 2, 0, marks=pytest.mark.long)],
 )
 def test_a_change_that_stalls_apache_zookeeper_commits(scenario, servers, observers, tmp_path):
     settings, last = (*SETTINGS, "standaloneEnabled=false"), servers + observers

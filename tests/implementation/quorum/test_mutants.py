@@ -166,6 +166,9 @@ async def run_scenario(folder: Path, voters: int, started: tuple[int, ...] = ())
         await group.stop()
 
 
+@pytest.mark.long_cases(
+    "one vote is a quorum of votes", "every learner gets an empty DIFF", "a proposal skips a zxid"
+)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=str)
 def test_validation_fails_when_a_function_is_broken(mutant: Mutant, tmp_path: Path) -> None:
     with pytest.MonkeyPatch.context() as patch:

@@ -88,6 +88,7 @@ def test_learner_info_round_trips(observer: bool) -> None:  # noqa: FBT001 - tes
     assert decode_from_learner(raw) == LearnerInfo(3, observer, messages.FollowerInfo(4))
 
 
+@pytest.mark.slow
 @given(server_ids, session_ids, ints, zxids)
 def test_messages_round_trip_any_ids(sid: int, session: int, xid: int, zxid: Zxid) -> None:
     txn = Txn(zxid, TxnEntry(session, xid, 0, 1, b"body"))
@@ -132,6 +133,7 @@ def test_snap_carries_complete_snapshot(size: int) -> None:
     assert [packet.type for packet in QuorumDecoder(keep_payloads=False).feed(data)] == ["SNAP", "NEWLEADER"]
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=200))
 def test_arbitrary_bytes_decode_or_raise_decode_error(data: bytes) -> None:
     try:
@@ -145,6 +147,7 @@ def test_arbitrary_bytes_decode_or_raise_decode_error(data: bytes) -> None:
         return
 
 
+@pytest.mark.slow
 @given(
     st.builds(
         Notification,

@@ -20,6 +20,7 @@ HARMLESS = [m for m in MUTANTS.values() if not m.refutes]
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("safety")
 @pytest.mark.parametrize(
     ("names", "seed", "count"), [(("safety",), 0, 11), ((), 0, 810), ((), 11, 810)], ids=["safety", "0", "11"]
 )
@@ -30,6 +31,7 @@ def test_every_obligation_is_proved(names: tuple[str, ...], seed: int, count: in
     assert result.is_subset == bool(names)
 
 
+@pytest.mark.slow
 def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:
     last = "safety/PrimaryIntegrity"
     (alone,) = prove(THEORY, (last,)).judged
@@ -38,6 +40,7 @@ def test_the_cost_of_an_obligation_does_not_depend_on_earlier_ones() -> None:
     assert after_others.resources == alone.resources > 0
 
 
+@pytest.mark.slow
 def test_a_run_takes_every_transition_within_the_invariant() -> None:
     run = run_script(THEORY, ensemble(THEORY, observers=("O",)), EVERYTHING)
     assert {executed.step.transition.name for executed in run} == set(THEORY.transitions)
@@ -62,6 +65,14 @@ def stop_when_refuted(obligation: ObligationResult) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "quorums-apart",
+    "acknowledge-first",
+    "epoch-first",
+    "recovered-unread",
+    "promise-unrecorded",
+    "promise-again",
+)
 @pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
 def test_an_unsafe_mutant_is_refuted_and_its_run_violates_the_declared_property(mutant: Mutant) -> None:
     theory = mutant.apply(THEORY)
@@ -72,6 +83,8 @@ def test_an_unsafe_mutant_is_refuted_and_its_run_violates_the_declared_property(
     assert [executed.violated for executed in run[:-1] if executed.violated] == []
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("early-commits")
 @pytest.mark.parametrize("mutant", HARMLESS, ids=lambda m: m.name)
 def test_a_harmless_mutant_is_proved(mutant: Mutant) -> None:
     """The unchanged transitions are covered by the proof of the protocol."""

@@ -80,6 +80,7 @@ FAILOVER = (failover.model, failover.FailoverScope(servers=2, election="abstract
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("zab-difference", "failover-early-ack")
 @pytest.mark.parametrize(
     ("model", "scope", "variants", "verdict"),
     [
@@ -96,11 +97,13 @@ def test_counts_and_first_rejected_step_agree(model, scope, variants, verdict) -
     assert compare(build_problem(model, scope, *variants)) == verdict
 
 
+@pytest.mark.slow
 def test_a_claim_is_evaluated_after_a_change_to_any_of_its_relations() -> None:
     claim = NamedFormula("false", ~exists((n, e, t), acked(n, e, t) & committed(e, t)), "Nothing commits.")
     assert compare(build_problem(*ZAB), replace(THEORY, safety=(claim,))) == "violated"
 
 
+@pytest.mark.slow
 def test_states_with_large_value_ids_stay_distinct() -> None:
     evaluator = build_problem(*FAILOVER).evaluator
     index = [field.label for field in evaluator.schema.fields].index("spent.crashes")

@@ -12,6 +12,8 @@ from zabcheck.checker.proof.solver import Z3Encoder
 from zabcheck.model.abstract import MUTANTS, THEORY
 
 pytestmark = pytest.mark.slow
+
+
 RESOURCE_LIMIT = "100000"  # per obligation, in cvc5's machine-independent units
 
 
@@ -28,6 +30,7 @@ def solve_with_cvc5(text: str) -> str:
     return output.strip()
 
 
+@pytest.mark.long_cases("all")
 @pytest.mark.parametrize("stride", [13, 1], ids=["sample", "all"])
 def test_cvc5_refutes_no_obligation_and_confirms_over_90_percent(
     stride: int, capsys: pytest.CaptureFixture[str]

@@ -11,6 +11,7 @@ from zabcheck.model.abstract.zab_refinement import ZabRefinement
 from zabcheck.model.zab import Scope, model
 
 
+@pytest.mark.slow
 def test_every_step_of_two_servers_refines() -> None:
     scope = Scope(servers=2, timeouts=1, transactions=1, epochs=1)
     result = check_refinement(build_problem(model, scope), THEORY, ZabRefinement())
@@ -18,6 +19,7 @@ def test_every_step_of_two_servers_refines() -> None:
     assert (result.edges, result.structures) == (346, 19)
 
 
+@pytest.mark.slow
 def test_reaching_the_step_limit_is_incomplete(golden) -> None:
     scope = Scope(servers=2, timeouts=1, transactions=1, epochs=1)
     result = check_refinement(build_problem(model, scope), THEORY, ZabRefinement(), edges=345)
@@ -25,6 +27,7 @@ def test_reaching_the_step_limit_is_incomplete(golden) -> None:
     golden(result.reason)
 
 
+@pytest.mark.slow
 def test_random_walks_refine_and_cover_the_main_steps() -> None:
     scope = Scope(servers=3, timeouts=3, transactions=2, epochs=3, restarts=2)
     result = check_refinement_randomly(build_problem(model, scope), THEORY, ZabRefinement(), 3000)
@@ -33,6 +36,7 @@ def test_random_walks_refine_and_cover_the_main_steps() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("restart")
 @pytest.mark.parametrize(
     ("scope", "edges"),
     [

@@ -18,6 +18,8 @@ from zabcheck.model.zookeeper.presets import failover
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+pytestmark = pytest.mark.slow
+
 
 def build_fixed_scope(**bounds: Any) -> Scope:
     return Scope(release="fixed", discovery="coarse", **bounds)
@@ -36,7 +38,6 @@ def test_every_step_of_two_servers_refines() -> None:
     assert set(result.taken) >= {"newleader", "establish", "append", "commit", "deliver", "crash"}
 
 
-@pytest.mark.slow
 def test_random_walks_with_an_observer_refine() -> None:
     scope = build_fixed_scope(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
     result = check_refinement_randomly(build_problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
@@ -44,7 +45,6 @@ def test_random_walks_with_an_observer_refine() -> None:
     assert result.edges == 1500
 
 
-@pytest.mark.slow
 def test_every_step_of_three_servers_refines() -> None:
     scope = build_fixed_scope(grain="coarse", transactions=2, crashes=0)
     result = check_refinement(build_problem(model, scope), THEORY, ZooKeeperRefinement())
@@ -143,10 +143,9 @@ def test_an_observer_enters_an_epoch_earlier_than_abstract_zab_allows() -> None:
     assert misstep.reasons[0].startswith("guard 'log covers the initial history' of write_log(3, ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bounds", "edges"),
-    [({}, 31_723), ({"transactions": 2}, 279_878)],
+    [({}, 31_723), pytest.param({"transactions": 2}, 279_878, marks=pytest.mark.long)],
     ids=str,
 )
 def test_every_step_of_a_failover_refines(bounds: dict[str, Any], edges: int) -> None:
@@ -224,7 +223,6 @@ WRONG_LATE = (  # with counterexamples that take longer to find
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("variant", "step"), WRONG + WRONG_LATE)
 def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step: str, golden) -> None:
     result = refine_counterexample(model, build_minimal_scope(variant), variant)
@@ -238,7 +236,8 @@ def test_a_bug_violates_the_expected_guard_at_the_faulty_step(variant: str, step
     "variant",
     [
         *("ZOOKEEPER-975", "value-mangled"),
-        *(pytest.param(late, marks=pytest.mark.slow) for late in ("ZOOKEEPER-4685", "ZOOKEEPER-4394")),
+        "ZOOKEEPER-4685",
+        "ZOOKEEPER-4394",
     ],
 )
 def test_bugs_below_the_abstraction_refine(variant: str) -> None:

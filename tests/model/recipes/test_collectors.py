@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 SMALLEST = {"clients": 2, "sources": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "scope"),
     [
@@ -36,6 +37,7 @@ def test_property_holds(name: str, scope: dict[str, Any]) -> None:
     assert (result.verdict, result.properties[name].verdict) == ("holds", "holds")
 
 
+@pytest.mark.slow
 def test_ephemeral_host_leaves_a_source_uncollected() -> None:
     """The collector registers again before the coordinator looks, so the members seem unchanged."""
     scope = SMALLEST | {"expiries": 1}
@@ -92,6 +94,7 @@ class Schedule:
         return {client: "".join(sources) for client, sources in claims.items() if sources}
 
 
+@pytest.mark.slow
 def test_survivor_takes_over_by_default() -> None:
     schedule = Schedule()
     schedule.run("c2", "c3", "c1", "c2", "c3")
@@ -107,6 +110,7 @@ def test_last_collector_never_crashes() -> None:
     assert schedule.list_moves("c3", "crash") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("division", "expected"), [("local", {"c3": "B", "c4": "A"}), ("global", {"c3": "A", "c4": "B"})]
 )
@@ -119,6 +123,7 @@ def test_only_local_reassignment_leaves_unaffected_sources(division: str, expect
     assert schedule.collected == expected
 
 
+@pytest.mark.slow
 def test_missed_heartbeat_detects_a_crash() -> None:
     schedule = Schedule(detector="heartbeat")
     schedule.run("c2", "c3", steps=2)
@@ -129,6 +134,7 @@ def test_missed_heartbeat_detects_a_crash() -> None:
     assert schedule.collected == {"c3": "AB"}
 
 
+@pytest.mark.slow
 def test_late_heartbeat_readmits_a_collector() -> None:
     schedule = Schedule(detector="heartbeat")
     schedule.run("c2", steps=2)

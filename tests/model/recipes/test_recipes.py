@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -48,9 +48,8 @@ FLAWS = {  # the length of each known bug's shortest counterexample
     ("collectors", "reassigns-all"): 13,
 }
 
-SLOW = ("resigns-blindly", "adopts-old-node")
 
-
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECIPES)
 def test_a_recipe_holds_when_a_connection_breaks(name: str) -> None:
     result = check(name, {"clients": 2, "losses": 1, "expiries": 0})
@@ -59,19 +58,17 @@ def test_a_recipe_holds_when_a_connection_breaks(name: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("naming", "configuration", "collectors")
 @pytest.mark.parametrize("name", RECIPES)
 def test_a_recipe_holds_when_a_session_also_expires(name: str) -> None:
     assert check(name, {"clients": 2, "losses": 1, "expiries": 1}).verdict == "holds"
 
 
-def list_flaw_cases() -> list[Any]:
-    return [
-        pytest.param(*flaw, steps, marks=pytest.mark.slow if flaw[1] in SLOW else ())
-        for flaw, steps in FLAWS.items()
-    ]
-
-
-@pytest.mark.parametrize(("name", "flaw", "steps"), list_flaw_cases())
+@pytest.mark.slow
+@pytest.mark.long_cases(
+    "lock-adopts-old-node-11", "election-knows-its-name-12", "election-resigns-blindly-18"
+)
+@pytest.mark.parametrize(("name", "flaw", "steps"), [(*flaw, steps) for flaw, steps in FLAWS.items()])
 def test_a_known_bug_has_a_shortest_run(name: str, flaw: str, steps: int) -> None:
     result = check(name, variant=flaw)
     (caught,) = shipped(name).variants[flaw].caught_by
@@ -124,6 +121,7 @@ def test_an_invalid_recipe_is_reported_with_its_line(body: str, tmp_path: Path, 
     golden(re.sub(r"/\d\.[\de-]+", "/<random>", str(error.value)))
 
 
+@pytest.mark.slow
 def test_a_recipe_may_yield_in_a_finally_block(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "mine.py"
     body = "try: yield Exists('/x')\n    finally: yield Exists('/y')"

@@ -82,6 +82,7 @@ def test_reconnecting_keeps_the_last_response_but_not_the_last_event() -> None:
     assert list_responses(server, Exists("/a/x")) == [(Node("/a/x"), [])]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("earlier", [0, LAST - 2])
 def test_the_model_answers_writes_like_the_reference_server(earlier: int) -> None:
     for seed in range(5):
@@ -111,7 +112,7 @@ def test_the_model_answers_writes_like_the_reference_server(earlier: int) -> Non
 
 
 @pytest.mark.servers
-@pytest.mark.parametrize("software", ["ours", "installed"])
+@pytest.mark.parametrize("software", ["ours", pytest.param("installed", marks=pytest.mark.long)])
 def test_the_model_allows_the_histories_of_real_clients(
     tmp_path: Path, software: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

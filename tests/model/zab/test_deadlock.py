@@ -103,6 +103,7 @@ def test_one_server_alone_never_broadcasts() -> None:
     assert (result.verdict, result.terminal_states, result.deadlocks) == ("holds", 1, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variant", ["commitld-forgotten", "never-committed", "acknowledged-before-logged"])
 def test_deadlock_counterexample_names_the_unfinished_work(variant: str, golden) -> None:
     options = Options(properties=("Deadlock",))

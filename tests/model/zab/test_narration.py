@@ -243,7 +243,7 @@ class StepOracle:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("model", [zab.model, zookeeper.model], ids=str)
+@pytest.mark.parametrize("model", [zab.model, pytest.param(zookeeper.model, marks=pytest.mark.long)], ids=str)
 def test_every_step_has_a_short_and_true_description(model: Model[Any]) -> None:
     descriptions, seen = defaultdict[str, set[str]](set), Counter()
     for scope in SCOPES[model.name]:

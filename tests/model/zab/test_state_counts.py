@@ -14,6 +14,8 @@ import pytest
 from zabcheck.checker import Options, check, native_available
 from zabcheck.model.zab import Scope, model
 
+pytestmark = pytest.mark.slow
+
 Bounds = tuple[int, ...]
 
 TLC: dict[Bounds, list[int]] = {
@@ -49,13 +51,10 @@ def format_bounds(bounds: Bounds) -> str:
     return "-".join(map(str, bounds))
 
 
+@pytest.mark.long_cases("3-0-2-1-0", "3-0-3-1-0", "4-0-1-1-0", "2-2-1-2-0")
 @pytest.mark.parametrize(
     "bounds",
-    [
-        pytest.param(bounds, marks=[pytest.mark.slow] if sum(levels) > 1_000 else [])
-        for bounds, levels in TLC.items()
-        if sum(levels) <= MAX_INTERPRETED_STATES
-    ],
+    [bounds for bounds, levels in TLC.items() if sum(levels) <= MAX_INTERPRETED_STATES],
     ids=format_bounds,
 )
 def test_interpreted_engine_matches_tlc(bounds: Bounds) -> None:
@@ -63,7 +62,7 @@ def test_interpreted_engine_matches_tlc(bounds: Bounds) -> None:
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("2-1-3-2-1", "2-2-2-2-1", "3-1-1-2-0", "3-1-1-2-1", "2-2-3-3-1", "2-3-2-3-2")
 @needs_core
 @pytest.mark.parametrize("bounds", TLC, ids=format_bounds)
 def test_native_engine_matches_tlc_with_all_properties(bounds: Bounds) -> None:
@@ -71,7 +70,7 @@ def test_native_engine_matches_tlc_with_all_properties(bounds: Bounds) -> None:
     assert (result.verdict, list(result.states_by_depth)) == ("holds", TLC[bounds])
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("3-2-2-2-0")
 @needs_core
 @pytest.mark.parametrize("bounds", LARGE_SCOPE_COUNTS, ids=format_bounds)
 def test_large_scopes_match_the_independent_count(bounds: Bounds) -> None:
@@ -79,9 +78,14 @@ def test_large_scopes_match_the_independent_count(bounds: Bounds) -> None:
     assert (result.verdict, (result.distinct_states, result.depth)) == ("holds", LARGE_SCOPE_COUNTS[bounds])
 
 
-@pytest.mark.slow
 @needs_core
-@pytest.mark.parametrize("bounds", COUNTS_WITH_GHOSTS)
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        pytest.param(bounds, marks=pytest.mark.long if count > 20_000 else ())
+        for bounds, count in COUNTS_WITH_GHOSTS.items()
+    ],
+)
 def test_ghosts_add_few_states(bounds: Bounds) -> None:
     baseline = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
     ghosts = check(model, Scope(*bounds), Options(cache=False), engine="native")

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Id
 
+pytestmark = pytest.mark.slow
+
 TINY = [Scope(2, 1, 1, 1, 1), Scope(3, 0, 1, 1, 0, ghosts=0)]
 
 
@@ -60,9 +62,16 @@ def test_permuted_states_are_reachable_and_have_the_permuted_successors(scope: S
             assert successors[image(state)] == {image(after) for after in targets}
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not native_available(), reason="the core was not built")
-@pytest.mark.parametrize("bounds", [(2, 2, 2, 2, 1), (3, 1, 1, 1, 1), (3, 1, 1, 2, 0), (4, 0, 1, 1, 0, 0)])
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        pytest.param((2, 2, 2, 2, 1), marks=pytest.mark.long),
+        (3, 1, 1, 1, 1),
+        pytest.param((3, 1, 1, 2, 0), marks=pytest.mark.long),
+        (4, 0, 1, 1, 0, 0),
+    ],
+)
 def test_orbits_add_up_to_all_states(bounds: tuple[int, ...]) -> None:
     full = check(model, Scope(*bounds), Options(cache=False), engine="native")
     reduced = check(model, Scope(*bounds), Options(cache=False, symmetry=True), engine="native")

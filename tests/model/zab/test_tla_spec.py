@@ -268,6 +268,7 @@ def failures() -> Any:
     set_step_context(previous)
 
 
+@pytest.mark.slow
 def test_message_for_another_role_is_dropped_and_fails_an_assertion(
     ensemble: Callable[..., Any], failures: list[str]
 ) -> None:

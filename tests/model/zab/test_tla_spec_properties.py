@@ -7,12 +7,13 @@ import pytest
 from zabcheck.checker import CheckResult, Options, check, native_available
 from zabcheck.model.zab import Scope, model
 
+pytestmark = pytest.mark.slow
+
 
 def check_variant(variant: str, bounds: tuple[int, ...], *properties: str) -> CheckResult:
     return check(model, Scope(*bounds), Options(properties=properties, cache=False), variant=variant)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("published", "full", "variant", "bounds"),
     [
@@ -29,6 +30,7 @@ def check_variant(variant: str, bounds: tuple[int, ...], *properties: str) -> Ch
             "sync-skips-committed",
             (2, 1, 2, 2, 0),
             id="followers only",
+            marks=pytest.mark.long,
         ),
         pytest.param(
             "PublishedPrimaryIntegrity",
@@ -36,7 +38,10 @@ def check_variant(variant: str, bounds: tuple[int, ...], *properties: str) -> Ch
             "leader-keeps-its-history",
             (3, 1, 2, 2, 0),
             id="connected only",
-            marks=pytest.mark.skipif(not native_available(), reason="the core was not built"),
+            marks=[
+                pytest.mark.long,
+                pytest.mark.skipif(not native_available(), reason="the core was not built"),
+            ],
         ),
     ],
 )

@@ -135,6 +135,18 @@ def make_bounds(name: str, bounds: tuple[int, ...]) -> dict[str, Any]:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases(
+    "leader-keeps-its-history-P1s",
+    "leader-keeps-its-history-LeaderLogCompleteness",
+    "leader-keeps-its-history-PrefixConsistency",
+    "leader-keeps-its-history-Agreement",
+    "zxid-before-epoch-P2",
+    "histories-merged-P2",
+    "sync-skips-committed-InitialHistoryIntegrity",
+    "follower-keeps-its-tail-ProcessConsistency",
+    "follower-keeps-its-tail-P2",
+    "acknowledged-before-logged-P1s",
+)
 @pytest.mark.parametrize("row", CAUGHT, ids=lambda row: f"{row.variant}-{row.property}")
 def test_variant_is_caught(row: Caught) -> None:
     scope, options = make_bounds(row.property, row.bounds), Options(properties=(row.property,), cache=False)
@@ -145,6 +157,7 @@ def test_variant_is_caught(row: Caught) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("OrphanDiscarded")
 @pytest.mark.parametrize("goal", GOALS, ids=lambda goal: goal.name)
 def test_goal_is_reached_but_not_by_the_variants(goal: Goal) -> None:
     scope, options = make_bounds(goal.name, goal.bounds), Options(properties=(goal.name,), cache=False)

@@ -27,13 +27,24 @@ def search(name, variant=(), **bounds):
 @pytest.mark.parametrize(
     ("release", "bounds", "name", "bug"),
     [
-        *((release, TIMEOUT, "P1s", "unapplied-diff") for release in ("3.8.4", "3.8.6", "3.8.7", "3.9.2")),
-        ("3.8.4", LAGGING, "P1s", "ZOOKEEPER-4643"),
-        ("3.8.4", LAGGING | {"storage": "coarse"}, "P2", "ZOOKEEPER-4646"),
-        ("3.6.2", TIMEOUT, "P1s", "ZOOKEEPER-4643"),
-        ("3.6.2", {}, "P2", "log-after-fast-forward"),
+        *(
+            pytest.param(release, TIMEOUT, "P1s", "unapplied-diff", marks=pytest.mark.long)
+            for release in ("3.8.4", "3.8.6", "3.8.7", "3.9.2")
+        ),
+        pytest.param("3.8.4", LAGGING, "P1s", "ZOOKEEPER-4643", marks=pytest.mark.long),
+        pytest.param(
+            "3.8.4", LAGGING | {"storage": "coarse"}, "P2", "ZOOKEEPER-4646", marks=pytest.mark.long
+        ),
+        pytest.param("3.6.2", TIMEOUT, "P1s", "ZOOKEEPER-4643", marks=pytest.mark.long),
+        pytest.param("3.6.2", {}, "P2", "log-after-fast-forward", marks=pytest.mark.long),
         ("3.8.4", FAILED_WRITE, "P2", "ZOOKEEPER-4712"),
-        ("3.9.5", FAILED_WRITE | {"transactions": 2}, "LogContiguity", "ZOOKEEPER-4882"),
+        pytest.param(
+            "3.9.5",
+            FAILED_WRITE | {"transactions": 2},
+            "LogContiguity",
+            "ZOOKEEPER-4882",
+            marks=pytest.mark.long,
+        ),
     ],
 )
 def test_only_the_bug_that_the_trace_shows_is_named(release, bounds, name, bug):

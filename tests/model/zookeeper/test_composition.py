@@ -28,8 +28,8 @@ def list_verdicts(result):
     return [part.verdict for part in result.composition]
 
 
-@needs_core
 @pytest.mark.slow
+@needs_core
 def test_checkpoint_holds_the_part_that_was_running(tmp_path):
     scope, path = {"servers": 2, "rounds": 1}, tmp_path / "search"
 
@@ -130,15 +130,17 @@ def _is_covered(premise, own):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("transactions", [0, 1])
+@pytest.mark.parametrize("transactions", [0, pytest.param(1, marks=pytest.mark.long)])
 def test_the_vote_by_vote_failover_chooses_only_eligible_leaders(transactions):
     assert check_interface({"transactions": transactions}).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_the_oracle_rejects_an_election_by_server_id():
     assert check_interface({}, "vote-order=sid").verdict == "violated"
 
 
+@pytest.mark.slow
 def test_the_full_election_chooses_exactly_the_eligible_leaders_in_every_ordering():
     model = failover.model.make_preset("orderings", "", RecordingScope)
     disks = [Disk(epoch, make_log()) for epoch in (1, 2, 3)]
@@ -163,6 +165,7 @@ def test_the_full_election_chooses_exactly_the_eligible_leaders_in_every_orderin
 # The reductions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("servers", [3, 5])
 def test_both_elections_start_serving_in_the_same_states(servers):
     def list_servers(granularity):
@@ -174,7 +177,7 @@ def test_both_elections_start_serving_in_the_same_states(servers):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("limits", [{"states": 2_000_000}, {}])
+@pytest.mark.parametrize("limits", [{"states": 2_000_000}, pytest.param({}, marks=pytest.mark.long)])
 def test_the_abstract_election_reaches_all_histories_of_the_vote_by_vote_election(limits):
     scope = FailoverScope()
     fine = collect(failover.model, scope, project_histories, **limits)
@@ -190,6 +193,7 @@ def test_deferring_decisions_keeps_all_histories(bounds):
     assert collect(failover.model, scope, project_histories) == full
 
 
+@pytest.mark.slow
 def test_forgetting_votes_keeps_all_outcomes(monkeypatch):
     monkeypatch.setattr(voter, "HISTORIES", voter.HISTORIES[:1])
 
@@ -216,6 +220,7 @@ def test_both_guarantees_hold_across_two_failovers():
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variants", "caught_by"),
     [
@@ -226,7 +231,6 @@ def test_both_guarantees_hold_across_two_failovers():
         (["ZOOKEEPER-1514"], "OwnRound"),
     ],
 )
-@pytest.mark.slow
 def test_the_election_part_catches_election_mutants(variants, caught_by):
     result = compose({"rounds": 2}, variants)
     assert list_verdicts(result) == ["violated", "not checked"]
@@ -234,6 +238,7 @@ def test_the_election_part_catches_election_mutants(variants, caught_by):
     assert result.properties["P1s"].verdict == "incomplete"
 
 
+@pytest.mark.slow
 def test_the_election_part_catches_a_decision_without_a_quorum(monkeypatch):
     monkeypatch.setattr(election, "has_quorum", lambda _me, _votes: True)
     assert compose({"rounds": 1}, properties=("P1s",)).counterexample.property == "LeaderEligible"
@@ -247,6 +252,7 @@ HISTORY_CHANGES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "part", "caught_by"),
     [
@@ -269,6 +275,7 @@ def test_the_election_part_catches_a_change_of_the_history(monkeypatch, function
     assert result.counterexample.property == caught_by
 
 
+@pytest.mark.slow
 def test_the_election_part_catches_a_change_by_a_server_that_has_a_leader(monkeypatch):
     original = election.on_notification
 
@@ -286,6 +293,7 @@ ZAB_VARIANTS = [name for name in failover.CAUGHT_VARIANTS if name not in ("vote-
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("zxid-without-epoch")
 @pytest.mark.parametrize("variant", sorted(ZAB_VARIANTS, key=lambda name: name != "no-trunc"))
 def test_the_zab_part_catches_the_other_variants(variant):
     caught_by = failover.model.variants[variant].caught_by[0]
@@ -295,6 +303,7 @@ def test_the_zab_part_catches_the_other_variants(variant):
     assert any("may not realize" in remark for remark in result.remarks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("depth", "verdicts"), [(2, ["incomplete", "not checked"]), (9, ["holds", "incomplete"])]
 )

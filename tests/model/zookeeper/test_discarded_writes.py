@@ -63,6 +63,7 @@ def run_trunc_after_snap(*variants):
     return discard_and_rejoin(run)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variants", "bounds", "is_kept"),
     [
@@ -82,7 +83,9 @@ def test_a_snapshot_that_overlaps_the_shutdown_keeps_the_write(variants, bounds,
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bug", ["snapshot-during-shutdown", "trunc-after-snap"])
+@pytest.mark.parametrize(
+    "bug", ["snapshot-during-shutdown", pytest.param("trunc-after-snap", marks=pytest.mark.long)]
+)
 def test_validate_names_the_bug_that_the_model_injected(bug, tmp_path, capsys):
     result, servers = str(tmp_path / "result.json"), str(tmp_path / "servers")
     assert main(["check", "zookeeper", "--bug", bug, "--json", result]) == 1
@@ -93,6 +96,7 @@ def test_validate_names_the_bug_that_the_model_injected(bug, tmp_path, capsys):
     assert (bug in text, "ZOOKEEPER-1549" in text) == (True, False)
 
 
+@pytest.mark.slow
 def test_a_pass_says_that_snapshots_need_fine_storage():
     def list_gaps(storage):
         scope = {"release": "fixed", "servers": 1, "snapshots": 1, "storage": storage}
@@ -102,6 +106,7 @@ def test_a_pass_says_that_snapshots_need_fine_storage():
     assert "--snapshots" not in list_gaps("fine")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variants", "is_kept"),
     [((), False), (("snapshot-during-shutdown",), False), (("trunc-after-snap",), True)],
@@ -133,6 +138,7 @@ def test_a_transaction_in_both_the_snapshot_and_the_log_is_loaded_once(logged, l
     assert stored.zxid == Zxid(1, max(logged, default=1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("revision", "verdict"), [(4, "holds"), (5, "violated")])
 def test_a_server_may_not_serve_a_write_that_it_has_truncated(monkeypatch, revision, verdict):
     def truncate_only_the_log(me, leader, packet, out):
@@ -173,6 +179,7 @@ def test_a_missing_trunc_violates_the_guarantee_exactly_where_it_is_exercised(na
     assert (status, verdict) == (("exercised", "violated") if is_exercised else ("vacuous", "holds"))
 
 
+@pytest.mark.slow
 def test_the_coverage_goal_follows_a_removal_from_a_log():
     result = check(shipped("failover"), {"election": "coarse"}, Options(witness="OrphanDiscarded"))
     assert any("receives TRUNC 1.1 and removes 2.1 from disk" in step.story for step in result.witness.steps)
@@ -180,7 +187,13 @@ def test_the_coverage_goal_follows_a_removal_from_a_log():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "bounds", [{"grain": "fine"}, {"crashes": 2}, {"transactions": 2, "window": 1}], ids=str
+    "bounds",
+    [
+        {"grain": "fine"},
+        pytest.param({"crashes": 2}, marks=pytest.mark.long),
+        pytest.param({"transactions": 2, "window": 1}, marks=pytest.mark.long),
+    ],
+    ids=str,
 )
 def test_periodic_snapshots_that_end_before_the_shutdown_keep_both_guarantees(monkeypatch, bounds):
     """The model omits these snapshots. With interleaved threads, one can be ahead of its server's log."""

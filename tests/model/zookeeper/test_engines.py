@@ -12,15 +12,21 @@ from zabcheck.model.zookeeper import Scope, model
 SCOPES: list[Any] = [
     {"servers": 1, "crashes": 1},
     {"servers": 2, "crashes": 1},
-    {"servers": 2, "crashes": 1, "history": 0},
-    {"servers": 2, "crashes": 0, "partitions": 1, "transactions": 2, "grain": "coarse"},
-    {"servers": 2, "crashes": 1, "timeouts": 1, "grain": "coarse"},
+    pytest.param({"servers": 2, "crashes": 1, "history": 0}, marks=pytest.mark.long),
+    pytest.param(
+        {"servers": 2, "crashes": 0, "partitions": 1, "transactions": 2, "grain": "coarse"},
+        marks=pytest.mark.long,
+    ),
+    pytest.param({"servers": 2, "crashes": 1, "timeouts": 1, "grain": "coarse"}, marks=pytest.mark.long),
     {"servers": 2, "crashes": 0, "observers": 1, "grain": "coarse", "window": 1},
-    {"servers": 2, "crashes": 1, "election": "fine", "rounds": 2, "transactions": 0},
+    pytest.param(
+        {"servers": 2, "crashes": 1, "election": "fine", "rounds": 2, "transactions": 0},
+        marks=pytest.mark.long,
+    ),
     {"servers": 3, "crashes": 0, "absent": 1, "election": "fine", "phases": "election", "rounds": 2},
-    {"servers": 3, "crashes": 0, "grain": "coarse", "transactions": 0},
-    {"servers": 2, "crashes": 1, "release": "3.4.0"},
-    {"servers": 2, "crashes": 1, "release": "3.8.0"},
+    pytest.param({"servers": 3, "crashes": 0, "grain": "coarse", "transactions": 0}, marks=pytest.mark.long),
+    pytest.param({"servers": 2, "crashes": 1, "release": "3.4.0"}, marks=pytest.mark.long),
+    pytest.param({"servers": 2, "crashes": 1, "release": "3.8.0"}, marks=pytest.mark.long),
 ]
 
 

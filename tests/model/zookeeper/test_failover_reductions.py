@@ -19,7 +19,7 @@ from zabcheck.model.zookeeper.protocol import learner, threads
 from zabcheck.model.zookeeper.state.messages import Commit
 from zabcheck.model.zookeeper.transitions import replication
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 SMALL = {"servers": 2}
 
@@ -39,19 +39,15 @@ def project_servers(state):
     )
 
 
-def slow(bounds):
-    return pytest.param(bounds, marks=pytest.mark.slow)
-
-
 @pytest.mark.parametrize(
     "bounds",
     [
         SMALL,
-        SMALL | {"crashes": 2, "rounds": 3},
+        pytest.param(SMALL | {"crashes": 2, "rounds": 3}, marks=pytest.mark.long),
         SMALL | {"partitions": 1, "timeouts": 1, "write_failures": 1, "transactions": 0},
-        {"absent": 1, "start": "cold", "grain": "fine"},
-        slow({"crashes": 0, "timeouts": 1, "transactions": 0}),
-        slow({}),
+        pytest.param({"absent": 1, "start": "cold", "grain": "fine"}, marks=pytest.mark.long),
+        {"crashes": 0, "timeouts": 1, "transactions": 0},
+        pytest.param({}, marks=pytest.mark.long),
     ],
     ids=str,
 )
@@ -62,7 +58,7 @@ def test_exact_reductions_reach_the_same_servers_and_duplicates_at_least_those(b
     assert collect(WITH_DUPLICATES.build_model(), scope, project_servers) >= unreduced
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(
     ("bounds", "counts"), [(SMALL, (858, 578)), ({}, (3_398_898, 455_272))], ids=["small", "large"]
 )
@@ -121,7 +117,6 @@ def test_a_deadlock_remains_one(monkeypatch, reduction):
     assert result.counterexample.property == "Deadlock"
 
 
-@pytest.mark.slow
 def test_a_deadlock_remains_one_if_a_server_cannot_restart(monkeypatch):
     def drop_later_commits(me, *arguments):
         return me.promised_epoch > 2 or learner.on_commit(me, *arguments)
@@ -176,7 +171,6 @@ def test_a_violation_that_needs_a_duplicate_becomes_an_assumption(monkeypatch):
     assert result.assumptions == ("no vote is delivered twice, which would violate OwnRound",)
 
 
-@pytest.mark.slow
 def test_a_limit_that_stops_the_unreduced_search_keeps_the_finding():
     result = check_reduced(
         {}, "acknowledged-before-logged", properties=("P1s",), limits=Limits(states=200_000)

@@ -14,6 +14,8 @@ from zabcheck.model.zookeeper.properties.connectivity import awaits_joiners_vote
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.reports.json import serialize_check_result
 
+pytestmark = pytest.mark.slow
+
 # The joiner can log the addition before the only voter does.
 ADDITION = {
     "release": "fixed",
@@ -64,7 +66,7 @@ def test_the_first_line_of_a_pass_names_the_exemption(capsys):
     assert "(exempt from liveness: JoinerAhead)" in " ".join(capsys.readouterr().out.split())
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("a write")
 @pytest.mark.parametrize("bounds", [{}, {"transactions": 1}], ids=["no write", "a write"])
 def test_no_leader_can_serve_after_an_exempt_state(bounds):
     """The oracle is a search from each exempt state, in the model without the exemption."""

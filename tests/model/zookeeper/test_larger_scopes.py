@@ -6,12 +6,13 @@ from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, check
 from zabcheck.model import shipped
 
-pytestmark = [needs_core, pytest.mark.slow]
+pytestmark = [pytest.mark.slow, needs_core]
 
 SNAPSHOTS = {"election": "coarse", "discovery": "coarse", "storage": "fine", "liveness": "off"}
 THREE_CRASHES = SNAPSHOTS | {"grain": "fine", "crashes": 3}
 
 
+@pytest.mark.long_except("one crash")
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -57,6 +58,7 @@ SNAP_BELOW_SNAPSHOT = (
 )
 
 
+@pytest.mark.long_cases("search")
 @pytest.mark.parametrize("steps", [SNAP_BELOW_SNAPSHOT, ()], ids=["replay", "search"])
 def test_revision_2_applies_a_discarded_proposal_after_a_snap_below_its_snapshot(steps, zabcheck):
     bounds = THREE_CRASHES | {"grain": "coarse", "revision": 2}
@@ -74,13 +76,12 @@ ONE_VOTER = {"servers": 1, "reconfigurations": 1, "change": "add", "transactions
 PROMOTION = TWO_ROLES | {"servers": 3, "observers": 1, "reconfigurations": 1, "transactions": 0}
 
 
+@pytest.mark.long_cases("promotion")
 @pytest.mark.parametrize(
     ("bounds", "failures"),
     [
-        pytest.param(
-            TWO_ROLES | {"epochs": 5}, ("CommittedLogDurability", "Progress"), marks=pytest.mark.always
-        ),
-        pytest.param(ONE_VOTER, ("Recovery",), marks=pytest.mark.always),
+        (TWO_ROLES | {"epochs": 5}, ("CommittedLogDurability", "Progress")),
+        (ONE_VOTER, ("Recovery",)),
         (PROMOTION, ("CommittedLogDurability", "Progress")),
     ],
     ids=["demotion and promotion", "addition to one voter", "promotion"],

@@ -14,12 +14,14 @@ LATE_ACK = {"release": "fixed", "late_acks": 1, "crashes": 0, **COARSE}
 DELIVERY = "leader_process_late_ack(3, 1)"
 
 
+@pytest.mark.slow
 def test_fixed_holds_with_a_late_ack() -> None:
     result = check(model, LATE_ACK, Options(workers=1))
     assert result.verdict == "holds"
     assert result.transitions["leader_process_late_ack"].fired
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bounds", "variant"),
     [
@@ -73,6 +75,7 @@ def test_late_ack_counts_once_before_the_follower_is_synchronized() -> None:
     assert not is_enabled(run, DELIVERY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variants", [(), ("ignores-late-acks=no",)])
 def test_late_ack_outlives_the_synchronization_only_without_the_clause(variants) -> None:
     run = hold_ack(*variants)

@@ -9,7 +9,7 @@ from zabcheck.model import shipped
 from zabcheck.model.zookeeper.properties.spare_bounds import has_spare_bounds
 from zabcheck.model.zookeeper.protocol import leader
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 RECOVERIES = ("Recovery", "Progress", "CatchUp", "ElectionTerminates", "Join")
 SMALL = {"servers": 2, "transactions": 0}
@@ -57,7 +57,7 @@ def test_eventual_recovery_is_opt_in_where_elections_can_fail(election, verdict)
     assert (result.verdict, verdicts(result)["RecoversEventually"]) == ("holds", verdict)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("failover")
 @pytest.mark.parametrize(
     ("name", "bounds"),
     [("failover", {"transactions": 0}), ("zookeeper", {"release": "fixed"})],
@@ -80,12 +80,11 @@ COARSE = {"election": "coarse", "discovery": "coarse", "start": "cold"}
 NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bounds", "undecided"),
     [
         ({"rounds": 1}, NO_LEADER | {"ElectionTerminates"}),
-        ({"rounds": 2}, {"RecoversEventually"}),
+        pytest.param({"rounds": 2}, {"RecoversEventually"}, marks=pytest.mark.long),
         ({"crashes": 0, "timeouts": 1}, set()),
         ({"crashes": 0, "partitions": 1}, set()),
         ({"absent": 1, "rounds": 3}, set()),
@@ -96,10 +95,22 @@ NO_LEADER = {"Recovery", "Progress", "CatchUp", "RecoversEventually"}
         (COARSE | {"epochs": 3, "observers": 1}, set()),
         ({"absent": 1, "rounds": 3, "start": "cold", "crashes": 2}, set()),
         ({"servers": 2, "rounds": 4, "crashes": 2, "epochs": 5}, set()),
-        ({"reconfigurations": 1, "change": "remove", "crashes": 0}, {"RecoversEventually"}),
-        (COARSE | {"reconfigurations": 1, "change": "remove", "crashes": 0, "partitions": 1}, set()),
+        pytest.param(
+            {"reconfigurations": 1, "change": "remove", "crashes": 0},
+            {"RecoversEventually"},
+            marks=pytest.mark.long,
+        ),
+        pytest.param(
+            COARSE | {"reconfigurations": 1, "change": "remove", "crashes": 0, "partitions": 1},
+            set(),
+            marks=pytest.mark.long,
+        ),
         ({"election": "coarse", "crashes": 2, "timeouts": 1, "epochs": 3}, set()),
-        (COARSE | {"servers": 4, "partitions": 1, "start": "serving", "epochs": 3}, set()),
+        pytest.param(
+            COARSE | {"servers": 4, "partitions": 1, "start": "serving", "epochs": 3},
+            set(),
+            marks=pytest.mark.long,
+        ),
     ],
     ids=lambda value: str(value) if isinstance(value, dict) else "",
 )
@@ -112,8 +123,11 @@ def test_no_bound_causes_a_false_alarm(bounds, undecided):
 TWO_CRASHES = {"crashes": 2, "transactions": 0, "grain": "coarse"}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("bounds", [{"crashes": 0, "partitions": 1}, {"partitions": 1}], ids=str)
+@pytest.mark.parametrize(
+    "bounds",
+    [{"crashes": 0, "partitions": 1}, pytest.param({"partitions": 1}, marks=pytest.mark.long)],
+    ids=str,
+)
 def test_every_server_of_release_fixed_catches_up_after_a_partition(bounds):
     """The standard suite checks two crashes."""
     result = check(shipped("zookeeper"), {"release": "fixed", **bounds})

@@ -9,7 +9,7 @@ from zabcheck.model.zookeeper.protocol import commit, leader, learner, threads
 from zabcheck.model.zookeeper.state.messages import Diff
 from zabcheck.model.zookeeper.transitions import replication
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 SMALL = {"election": "coarse", "discovery": "coarse"}
 CRASH, PARTITION = SMALL, SMALL | {"crashes": 0, "partitions": 1}

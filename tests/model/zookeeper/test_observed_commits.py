@@ -9,7 +9,7 @@ from zabcheck.model.zookeeper.ensemble import EnsembleOutbox
 from zabcheck.model.zookeeper.protocol import commit, leader
 from zabcheck.model.zookeeper.state.events import TxnCommitted
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 
 def check_p1s(revision):
@@ -45,7 +45,6 @@ def test_p1s_is_exercised_although_no_commit_is_reported(monkeypatch, revision, 
     assert (result.verdict, "P1s" in result.vacuous) == ("holds", is_vacuous)
 
 
-@pytest.mark.slow
 def test_a_discarded_proposal_that_is_served_violates_p2_and_not_p1s():
     options = Options(properties=("P1s", "P2"), all_violations=True, cache=False)
     result = check(shipped("failover"), {"election": "coarse"}, options, variant="no-trunc")

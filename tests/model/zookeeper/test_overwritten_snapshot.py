@@ -41,6 +41,7 @@ def test_only_affected_releases_overwrite_a_snapshot(options, is_exposed):
     assert Scope(**{"storage": "fine"} | options).overwrites_snapshots == is_exposed
 
 
+@pytest.mark.slow
 def test_real_files_fall_back_as_the_model_does(tmp_path):
     """Server 3 has the write only from a SNAP."""
     run = Run(BUG, crashes=2, **BOUNDS)

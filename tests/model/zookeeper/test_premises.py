@@ -79,6 +79,7 @@ def read_in_on_ack(mutate, expression):
     mutate(leader.on_ack, "    stage = me", f"    me.epoch > 2 and ({expression})\n    stage = me")
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("field", ["connecting", "electing", "elected"])
 def test_the_vote_by_vote_search_falls_back_if_a_handler_reads_an_erased_field(mutate, field):
@@ -92,6 +93,7 @@ def test_the_vote_by_vote_search_falls_back_if_a_handler_reads_an_erased_field(m
     assert f"on_ack reads Server.{field}" in result.remarks[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", [pytest.param("native", marks=needs_core), "interpreted"])
 @pytest.mark.parametrize("field", FIELD_READS)
 def test_the_abstract_election_is_inconclusive_if_a_handler_reads_an_erased_field(mutate, field, engine):
@@ -107,12 +109,14 @@ def test_a_read_during_start_up_is_inconclusive_too(mutate):
     assert (result.verdict, "Server.electing" in result.reason) == ("incomplete", True)
 
 
+@pytest.mark.slow
 def test_a_refinement_check_is_inconclusive_if_a_handler_reads_an_erased_field(mutate):
     read_in_on_ack(mutate, FIELD_READS["electing"])
     result = check_as_property(build_query(failover.model, SMALL | {"election": "abstract"}, Options(), ()))
     assert (result.verdict, "Server.electing" in result.reason) == ("incomplete", True)
 
 
+@pytest.mark.slow
 @needs_core
 def test_a_search_with_erased_values_resumes(tmp_path):
     scope, path = SMALL | {"election": "abstract"}, tmp_path / "search"
@@ -265,6 +269,7 @@ def test_a_mutant_breaks_its_premise(mutate, name):
     assert explanation in explain_failure(Scope(release="fixed"), premise)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("premise", sorted({mutant[0] for mutant in MUTANTS.values()}))
 @pytest.mark.parametrize(
     "bounds", [{"release": "fixed"}, {"servers": 1}, {"servers": 2, "observers": 1}], ids=str
@@ -285,6 +290,7 @@ def test_no_variant_turns_a_reduction_off_that_its_switches_allow(variant, monke
     assert defers == defers_decisions(scope)
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize(
     ("name", "bounds"),
@@ -305,6 +311,7 @@ def test_a_reduction_whose_premise_fails_is_off(mutate, name, bounds):
     assert count_states() > reduced
 
 
+@pytest.mark.slow
 @needs_core
 def test_the_vote_by_vote_search_falls_back_if_a_dropped_reply_matters(mutate):
     mutate(*MUTANTS["late-reply-in-one-phase"][1:4])
@@ -322,6 +329,7 @@ def compose(monkeypatch):
     return lambda: zabcheck.check("failover", SMALL, replace(SAFETY, compose=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["late-reply-in-one-phase", "election-reads-promise"])
 def test_the_composition_is_inconclusive_if_its_election_part_omits_an_input(mutate, compose, name):
     mutate(*MUTANTS[name][1:4])
@@ -333,6 +341,7 @@ def test_the_composition_is_inconclusive_if_its_election_part_omits_an_input(mut
     assert MUTANTS[name][-1] in result.reason
 
 
+@pytest.mark.slow
 @needs_core
 def test_the_composition_uses_numbered_servers_if_a_handler_compares_a_number(mutate, compose):
     assert compose().symmetric_states is not None

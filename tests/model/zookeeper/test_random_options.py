@@ -11,6 +11,8 @@ from zabcheck.checker.dsl.scope import list_options
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.random_options import NOT_DRAWN, NOT_VARIED, draw_options
 
+pytestmark = pytest.mark.slow
+
 
 def collect_values():
     values, random = defaultdict(set), Random(0)

@@ -12,11 +12,12 @@ from zabcheck.model.configuration import CHANGE_KINDS
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Defect
 
+pytestmark = pytest.mark.slow
+
 SMALL = {"release": "fixed", "reconfigurations": 1, "transactions": 0, "crashes": 0}
 SMALL |= {"grain": "coarse", "discovery": "coarse"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [*({"change": kind} for kind in CHANGE_KINDS), {"change": "remove", "change_by": "restart"}],
@@ -39,7 +40,14 @@ def test_both_engines_agree() -> None:
     assert (native.verdict, native.states_by_depth) == (interpreted.verdict, interpreted.states_by_depth)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases(
+    "reconfig-not-activated",
+    "reconfig-strands-server",
+    "reconfig-stalls-promotion",
+    "reconfig-promotes-unlogged",
+    "reconfig-joiner-ahead",
+    "changes-overlap",
+)
 @pytest.mark.parametrize(
     "row",
     [row for row in BUGS + MUTANTS if row.needs.get("change", "replace") != "replace"],

@@ -14,6 +14,8 @@ from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.model.zookeeper import Scope, model
 
+pytestmark = pytest.mark.slow
+
 VISIBLE_FIELDS = ("accepted_epoch", "current_epoch", "disk", "tree", "role", "phase")
 
 
@@ -51,7 +53,6 @@ SMALL: list[dict[str, Any]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bounds", SMALL, ids=str)
 def test_reduced_and_full_search_reach_the_same_visible_states(bounds: dict[str, Any]) -> None:
     reduced, full = Scope(**bounds), Scope(**bounds, reduced=False)
@@ -80,8 +81,11 @@ def collect_verdicts(scope: Scope) -> dict[str, str]:
     return verdict_by_name
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("bounds", [*SMALL, {"crashes": 0}, {"crashes": 0, "release": "3.8.0"}], ids=str)
+@pytest.mark.parametrize(
+    "bounds",
+    [*SMALL, {"crashes": 0}, pytest.param({"crashes": 0, "release": "3.8.0"}, marks=pytest.mark.long)],
+    ids=str,
+)
 def test_reduced_and_full_search_give_the_same_verdicts(bounds: dict[str, Any]) -> None:
     assert collect_verdicts(Scope(**bounds)) == collect_verdicts(Scope(**bounds, reduced=False))
 
@@ -103,20 +107,22 @@ def test_coarse_grain_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]) -
     assert coarse < fine
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [
         {"servers": 2, "crashes": 1, "epochs": 3, "grain": "coarse"},
-        {
-            "servers": 3,
-            "absent": 1,
-            "crashes": 0,
-            "timeouts": 1,
-            "epochs": 3,
-            "grain": "coarse",
-            "transactions": 0,
-        },
+        pytest.param(
+            {
+                "servers": 3,
+                "absent": 1,
+                "crashes": 0,
+                "timeouts": 1,
+                "epochs": 3,
+                "grain": "coarse",
+                "transactions": 0,
+            },
+            marks=pytest.mark.long,
+        ),
     ],
     ids=str,
 )
@@ -126,7 +132,6 @@ def test_coarse_election_states_are_a_subset_of_fine_ones(bounds: dict[str, Any]
     assert coarse <= fine
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [

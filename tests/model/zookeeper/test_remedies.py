@@ -84,10 +84,12 @@ def run_trunc_below_snapshot(*variants: str) -> Run:
     return run
 
 
+@pytest.mark.slow
 def test_snap_replaces_a_snapshot_that_has_a_discarded_write() -> None:
     assert run_trunc_below_snapshot().list_zxids(4) == (["1.1", "2.1"], ["1.1", "2.1"])
 
 
+@pytest.mark.slow
 def test_reference_servers_replace_the_snapshot_in_their_files(tmp_path) -> None:
     run = run_trunc_below_snapshot()
     replayed = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
@@ -95,15 +97,18 @@ def test_reference_servers_replace_the_snapshot_in_their_files(tmp_path) -> None
     assert validate(tmp_path).verdict == "conforms"
 
 
+@pytest.mark.slow
 def test_trunc_leaves_a_discarded_write_in_the_snapshot() -> None:
     assert run_trunc_below_snapshot("ZOOKEEPER-1549").list_zxids(4)[1] == ["1.1", "2.1", "2.2"]
 
 
+@pytest.mark.slow
 def test_deleting_later_snapshots_on_trunc_loses_a_committed_write(monkeypatch) -> None:
     monkeypatch.setattr(leader, "avoid_trunc_of_snapshot", lambda _me, plan, _snapshot: plan)
     assert run_trunc_below_snapshot().list_zxids(4) == (["1.1"], ["1.1"])
 
 
+@pytest.mark.slow
 def test_delaying_the_snapshot_of_a_new_leader_does_not_help() -> None:
     """ZOOKEEPER-1558 did this in 3.4.6."""
     assert "2.2" in run_trunc_below_snapshot("ZOOKEEPER-1549", "saves-before-leading=no").list_zxids(4)[1]
@@ -124,7 +129,14 @@ def test_late_follower_activates_the_committed_change_and_not_the_pending_one() 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("change", "crashes"), [("role", 0), ("role", 1), ("remove", 1)])
+@pytest.mark.parametrize(
+    ("change", "crashes"),
+    [
+        ("role", 0),
+        pytest.param("role", 1, marks=pytest.mark.long),
+        pytest.param("remove", 1, marks=pytest.mark.long),
+    ],
+)
 def test_two_changes_are_safe(change: str, crashes: int) -> None:
     scope = {"release": "fixed", "reconfigurations": 2, "transactions": 0, **COARSE}
     assert check(model, scope | {"change": change, "crashes": crashes}).verdict == "holds"
@@ -141,6 +153,7 @@ def test_leader_of_two_can_be_demoted_but_not_removed(release: str, change: str,
     assert check(model, scope | COARSE, Options(("ChangeEnds",))).verdict == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("second_fault", ["crash(2)", "partition(1, 2)"])
 @pytest.mark.parametrize("release", ["3.9.5", "fixed"])
 def test_server_that_accepted_a_later_epoch_joins_only_with_the_remedy(
@@ -172,6 +185,7 @@ def test_server_that_accepted_a_later_epoch_joins_only_with_the_remedy(
     assert validate(tmp_path).verdict == "conforms"
 
 
+@pytest.mark.slow
 def test_leader_can_time_out_while_it_refuses_servers_with_a_later_configuration() -> None:
     """Their endless attempts to connect must not postpone the timeout, or RecoversEventually fails."""
     run = Run(reconfigurations=1, change="replace", transactions=0, crashes=2, **COARSE)

@@ -9,6 +9,8 @@ import pytest
 from zabcheck.checker import Options, check
 from zabcheck.model.zookeeper import Scope, model
 
+pytestmark = pytest.mark.slow
+
 SMALL: dict[str, Any] = {"election": "fine", "phases": "election", "servers": 2, "history": 0, "crashes": 0}
 
 

@@ -12,10 +12,12 @@ from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, VoteOrder
 from zabcheck.model.zookeeper.scenarios import SCENARIOS, SCRIPTED_TRANSITIONS
 
+pytestmark = pytest.mark.slow
+
 RUN_ALL = Let(frozenset({1, 2, 3}), SCRIPTED_TRANSITIONS)
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("runtime-election", "runtime-election-epoch")
 @pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
 def test_all_expectations_hold(example: Script) -> None:
     result = play(model, example)
@@ -24,7 +26,7 @@ def test_all_expectations_hold(example: Script) -> None:
     assert result.holds
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("runtime-election", "runtime-election-epoch")
 @pytest.mark.parametrize("example", SCENARIOS.values(), ids=SCENARIOS)
 def test_acts_with_steps_lie_between_the_initial_state_and_the_outcome(example: Script) -> None:
     first, *others, last = play(model, example).acts
@@ -76,7 +78,7 @@ CAPTION_FACTS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("runtime-election", "runtime-election-epoch")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_captions_agree_with_the_state(name: str) -> None:
     result = play(model, SCENARIOS[name])
@@ -133,10 +135,12 @@ def unscript_after_crash(example: Script, *servers: int) -> Script:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "order"),
-    [("runtime-election", VoteOrder.SID), ("runtime-election-epoch", VoteOrder.ZXID_SID)],
+    [
+        ("runtime-election", VoteOrder.SID),
+        pytest.param("runtime-election-epoch", VoteOrder.ZXID_SID, marks=pytest.mark.long),
+    ],
 )
 def test_different_vote_order_elects_a_different_leader(name: str, order: VoteOrder) -> None:
     example = unscript_after_crash(SCENARIOS[name], 1, 3)

@@ -37,6 +37,7 @@ def test_a_stored_trace_in_the_earlier_order_replays(stored_steps):
     assert [step.instance.name for step in path] == ["elect", "leader_send_newleader", "learner_process_diff"]
 
 
+@pytest.mark.slow
 def test_a_schedule_in_the_earlier_order_runs_to_its_end(check):
     steps = (ELECT, "learner_process_diff(1, 2)", SEND, "learner_process_newleader(1, 2)")
     schedule = check("zookeeper", servers=2, discovery="coarse").along(*steps)

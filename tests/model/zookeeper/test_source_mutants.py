@@ -16,7 +16,7 @@ from zabcheck.checker import Options
 from zabcheck.checks.suite import list_arguments, prepare_suite
 from zabcheck.model.zookeeper.presets import suite
 
-pytestmark = [needs_core, pytest.mark.slow]
+pytestmark = [pytest.mark.slow, needs_core]
 
 MUTANTS, SCOPE_MUTANTS = (
     tomllib.loads(Path(__file__).with_name(name).read_text(encoding="utf-8"))
@@ -51,6 +51,7 @@ def check_mutant(folder, edits, *arguments):
     )
 
 
+@pytest.mark.long_except("sole-voter-commits-before-log", "joiner-cannot-restart")
 @pytest.mark.parametrize("name", SCOPE_MUTANTS)
 def test_the_named_scope_fails(name, tmp_path):
     mutant = SCOPE_MUTANTS[name]
@@ -76,6 +77,7 @@ def test_votes_that_compare_only_ids_fail_before_the_first_walks(tmp_path):
     assert {scope["verdict"] for scope in result["suite"][suite.EARLY_SCOPE_COUNT :]} == {"not checked"}
 
 
+@pytest.mark.long_except("apply-at-propose", "rejoiner-not-synced")
 @pytest.mark.parametrize("name", MUTANTS)
 def test_the_suite_fails(name, tmp_path):
     edits = [(f"protocol/{file}", *edit) for file, *edit in MUTANTS[name]["edits"]]

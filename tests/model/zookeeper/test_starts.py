@@ -13,6 +13,8 @@ from zabcheck.model.zookeeper.catalog.versions import LATEST_PATCH
 from zabcheck.model.zookeeper.properties.liveness import is_recovered
 from zabcheck.model.zookeeper.starts import list_starts
 
+pytestmark = pytest.mark.slow
+
 QUIET = Scope(release="fixed", transactions=0, crashes=0, rounds=1, grain="coarse")
 # The leader's record of which quorum replied first. Steps only test whether it is a quorum.
 FIRST_QUORUM = ("connecting", "electing")
@@ -60,7 +62,6 @@ def test_the_lowest_id_serves_as_after_a_divergent_start():
     assert project(divergent, serving) in {project(divergent, state) for state in idle}
 
 
-@pytest.mark.slow
 def test_an_empty_ensemble_reaches_all_divergent_disks():
     @dataclass(frozen=True)
     class EmptyScope(Scope):
@@ -115,8 +116,7 @@ def test_an_impossible_start_is_a_usage_error(bounds, variant, message):
         check(model, bounds, variant=variant)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("start", ["serving", "divergent"])
+@pytest.mark.parametrize("start", ["serving", pytest.param("divergent", marks=pytest.mark.long)])
 def test_all_properties_hold_from_each_start(start):
     bounds = {"release": "fixed", "start": start, "grain": "coarse", "discovery": "coarse"}
     assert check(model, bounds, Options(workers=2)).verdict == "holds"

@@ -12,6 +12,7 @@ from zabcheck.model.zookeeper.presets.suite import SCOPES
 COUNTS = {"one server": (142, 613), "a rollover, threads": (7_967, 3_110), "a late ACK": (63_274, 9_845)}
 
 
+@pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("name", COUNTS)
 def test_scope_needs_no_more_evaluations(name):

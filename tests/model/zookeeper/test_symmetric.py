@@ -13,7 +13,7 @@ from zabcheck.model.zookeeper.presets import composition, failover, symmetric
 from zabcheck.model.zookeeper.presets.failover import FailoverScope
 from zabcheck.model.zookeeper.protocol import commit
 
-pytestmark = needs_core
+pytestmark = [pytest.mark.slow, needs_core]
 
 SMALL = {"rounds": 1, "epochs": 3}
 # The leader's check of its followers' epochs and zxids is what makes an ineligible leader harmless.
@@ -33,18 +33,13 @@ def get_claim(result):
     "bounds",
     [
         {"servers": 2},
-        *(
-            pytest.param(bounds, marks=pytest.mark.slow)
-            for bounds in (
-                {},
-                {"crashes": 2, "epochs": 4},
-                {"partitions": 1},
-                {"grain": "fine"},
-                {"history": 0},
-                {"storage": "fine"},
-                {"servers": 4},
-            )
-        ),
+        pytest.param({}, marks=pytest.mark.long),
+        pytest.param({"crashes": 2, "epochs": 4}, marks=pytest.mark.long),
+        pytest.param({"partitions": 1}, marks=pytest.mark.long),
+        pytest.param({"grain": "fine"}, marks=pytest.mark.long),
+        pytest.param({"history": 0}, marks=pytest.mark.long),
+        pytest.param({"storage": "fine"}, marks=pytest.mark.long),
+        pytest.param({"servers": 4}, marks=pytest.mark.long),
     ],
     ids=str,
 )
@@ -77,7 +72,6 @@ def test_a_start_that_distinguishes_several_servers_is_closed_under_permutations
     assert result.distinct_states < result.symmetric_states == len(list(model.initial_states(scope)))
 
 
-@pytest.mark.slow
 def test_any_leader_reaches_all_histories_of_eligible_leaders():
     eligible = collect(failover.model, FailoverScope(election="abstract", epochs=3), project_histories)
     assert eligible < collect(*make_symmetric(), project_histories)
@@ -100,13 +94,11 @@ def test_a_pass_is_that_of_the_symmetric_search_and_covers_safety_only():
     ],
     ids=str,
 )
-@pytest.mark.slow
 def test_eligible_leaders_decide_what_the_symmetric_search_cannot(scope, options):
     result = compose({**SMALL, "servers": 2, **scope}, **options)
     assert (result.verdict, get_claim(result), result.symmetric_states) == ("holds", runner.ZAB_CLAIM, None)
 
 
-@pytest.mark.slow
 def test_a_violation_that_needs_an_ineligible_leader_is_not_reported():
     model, scope = make_symmetric()
     assert (
@@ -116,7 +108,6 @@ def test_a_violation_that_needs_an_ineligible_leader_is_not_reported():
     assert (result.verdict, get_claim(result)) == ("holds", runner.ZAB_CLAIM)
 
 
-@pytest.mark.slow
 def test_an_unfinished_fallback_is_inconclusive():
     model, scope = make_symmetric()
     found = check(model, scope, Options(("P1s",), symmetry=True), variant=NEEDS_ELIGIBILITY)
@@ -125,8 +116,9 @@ def test_an_unfinished_fallback_is_inconclusive():
     assert any("is violated if any server may lead" in remark for remark in result.remarks)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["1", "2", "3"])
+@pytest.mark.parametrize(
+    "name", [pytest.param("1", marks=pytest.mark.long), "2", pytest.param("3", marks=pytest.mark.long)]
+)
 def test_a_bug_of_a_single_server_is_found(monkeypatch, name):
     original = commit.has_all_quorums
     monkeypatch.setattr(
@@ -136,8 +128,9 @@ def test_a_bug_of_a_single_server_is_found(monkeypatch, name):
     assert (list_verdicts(result), result.counterexample.property) == (["holds", "violated"], "P1s")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("servers", "verdict"), [(4, "holds"), (5, "violated")])
+@pytest.mark.parametrize(
+    ("servers", "verdict"), [(4, "holds"), pytest.param(5, "violated", marks=pytest.mark.long)]
+)
 def test_committing_on_two_acknowledgements_loses_a_write_only_with_five_servers(
     monkeypatch, servers, verdict
 ):
@@ -145,7 +138,6 @@ def test_committing_on_two_acknowledgements_loses_a_write_only_with_five_servers
     assert compose({**SMALL, "servers": servers}, properties=("P1s",), cache=False).verdict == verdict
 
 
-@pytest.mark.slow
 def test_a_symmetric_checkpoint_resumes_into_the_fallback(tmp_path):
     path, model_scope = tmp_path / "search", make_symmetric()
     found = check(*model_scope, Options(("P1s",), symmetry=True), variant=NEEDS_ELIGIBILITY)

@@ -5,7 +5,7 @@ import pytest
 from tests.checker.agreement import needs_core
 from tests.model.zookeeper.test_composition import compose
 
-pytestmark = [needs_core, pytest.mark.slow]
+pytestmark = needs_core
 
 FAULTS = 3
 MIXES = [
@@ -15,6 +15,8 @@ MIXES = [
 ]
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("0-3-0")
 @pytest.mark.parametrize(("crashes", "partitions", "timeouts"), MIXES)
 def test_fixed_is_safe_with_three_faults(crashes, partitions, timeouts):
     # The initial leader has epoch 2, so each fault can lead to a new epoch.

@@ -31,8 +31,9 @@ def measure_first_scopes(count, environment):
     return scopes
 
 
-@needs_core
 @pytest.mark.slow
+@pytest.mark.long_cases("all scopes")
+@needs_core
 @pytest.mark.parametrize("count", [1, len(SCOPES)], ids=["first scope", "all scopes"])
 def test_exactly_the_listed_branches_are_untaken(count):
     pytest.importorskip("coverage")

@@ -25,6 +25,11 @@ class Caught:
     bounds: dict[str, Any]
     level: int
     states: int
+    long: bool = False
+
+    def to_param(self):
+        marks = pytest.mark.long if self.long else ()
+        return pytest.param(self, id=f"{self.variant}-{self.property}", marks=marks)
 
 
 OLD_LOG = {"storage": "fine", "window": 1, "transactions": 2}
@@ -42,83 +47,92 @@ CAUGHT = [
         {"grain": "coarse", "election": "fine", "rounds": 1, "transactions": 0},
         26,
         1648198,
+        long=True,
     ),
     Caught("ZOOKEEPER-1514", "OwnRound", {"election": "fine", "phases": "election", "rounds": 2}, 12, 93126),
     Caught("ZOOKEEPER-3769", "Join", CUT_VOTE, 2, 2103),
     Caught("ZOOKEEPER-3769", "ElectionTerminates", CUT_VOTE, 2, 2103),
     Caught("ZOOKEEPER-335", "Leadership1", {}, 13, 2351),
     Caught("ZOOKEEPER-335", "Leadership2", {}, 13, 2353),
-    Caught("ZOOKEEPER-790", "LeaderLogCompleteness", {"timeouts": 2, "grain": "coarse"}, 17, 195189),
-    Caught("ZOOKEEPER-790", "P1s", {"timeouts": 2, "grain": "coarse"}, 21, 490262),
+    Caught(
+        "ZOOKEEPER-790", "LeaderLogCompleteness", {"timeouts": 2, "grain": "coarse"}, 17, 195189, long=True
+    ),
+    Caught("ZOOKEEPER-790", "P1s", {"timeouts": 2, "grain": "coarse"}, 21, 490262, long=True),
     Caught("ZOOKEEPER-2307", "EpochFiles", {"write_failures": 1}, 19, 25200),
-    Caught("ZOOKEEPER-1154", "P2", {"transactions": 2, "grain": "coarse"}, 28, 98403),
-    Caught("ZOOKEEPER-1154", "ProcessConsistency", {"transactions": 2, "grain": "coarse"}, 26, 87950),
-    Caught("ZOOKEEPER-1156", "ProcessConsistency", {"transactions": 2}, 26, 87938),
+    Caught("ZOOKEEPER-1154", "P2", {"transactions": 2, "grain": "coarse"}, 28, 98403, long=True),
+    Caught(
+        "ZOOKEEPER-1154", "ProcessConsistency", {"transactions": 2, "grain": "coarse"}, 26, 87950, long=True
+    ),
+    Caught("ZOOKEEPER-1156", "ProcessConsistency", {"transactions": 2}, 26, 87938, long=True),
     Caught("ZOOKEEPER-2845", "P1s", {}, 34, 121227),
     Caught("ZOOKEEPER-2845", "LeaderLogCompleteness", {}, 28, 57689),
     Caught("ZOOKEEPER-2845", "ProcessConsistency", {}, 30, 76666),
     Caught("ZOOKEEPER-2845", "P2", {}, 27, 49429),
-    Caught("ZOOKEEPER-3911", "AckDurability", {"crashes": 1}, 28, 56434),
-    Caught("ZOOKEEPER-3911", "P1s", {"crashes": 2}, 43, 1324974),
-    Caught("ZOOKEEPER-3911", "LeaderLogCompleteness", {"crashes": 2}, 37, 787917),
-    Caught("ZOOKEEPER-4643", "LeaderLogCompleteness", {"crashes": 2}, 30, 353300),
-    Caught("ZOOKEEPER-4643", "P1s", {"crashes": 2}, 37, 592549),
-    Caught("ZOOKEEPER-4643", "CommittedLogDurability", {"crashes": 2}, 32, 424344),
+    Caught("ZOOKEEPER-3911", "AckDurability", {"crashes": 1}, 28, 56434, long=True),
+    Caught("ZOOKEEPER-3911", "P1s", {"crashes": 2}, 43, 1324974, long=True),
+    Caught("ZOOKEEPER-3911", "LeaderLogCompleteness", {"crashes": 2}, 37, 787917, long=True),
+    Caught("ZOOKEEPER-4643", "LeaderLogCompleteness", {"crashes": 2}, 30, 353300, long=True),
+    Caught("ZOOKEEPER-4643", "P1s", {"crashes": 2}, 37, 592549, long=True),
+    Caught("ZOOKEEPER-4643", "CommittedLogDurability", {"crashes": 2}, 32, 424344, long=True),
     Caught("ZOOKEEPER-4646", "CommittedLogDurability", {}, 30, 87187),
     Caught("ZOOKEEPER-4646", "AckDurability", {}, 29, 73407),
-    Caught("ZOOKEEPER-4646", "P1s", {}, 42, 396257),
-    Caught("ZOOKEEPER-4646", "LeaderLogCompleteness", {}, 36, 208998),
+    Caught("ZOOKEEPER-4646", "P1s", {}, 42, 396257, long=True),
+    Caught("ZOOKEEPER-4646", "LeaderLogCompleteness", {}, 36, 208998, long=True),
     Caught("ZOOKEEPER-4685", "AckConsistent", {}, 25, 35065),
-    Caught("ZOOKEEPER-4685", "RecoversEventually", {}, 13, 1247217),
+    Caught("ZOOKEEPER-4685", "RecoversEventually", {}, 13, 1247217, long=True),
     Caught("silence", "Join", {"election": "fine", "phases": "election"}, 5, 194046),
     Caught("silence", "ElectionTerminates", {"election": "fine", "phases": "election"}, 5, 194046),
     Caught("ZOOKEEPER-4394", "CommitConsistent", {}, 33, 117565),
     Caught("ZOOKEEPER-3023", "StateConsistent", {}, 33, 117565),
     Caught("ZOOKEEPER-3023", "CommitConsistency", {}, 33, 117565),
-    Caught("ZOOKEEPER-1465", "P2", {"crashes": 0}, 11, 24280),
-    Caught("unapplied-diff", "P1s", {}, 13, 247746),
-    Caught("unapplied-diff", "LeaderLogCompleteness", {}, 9, 10041),
-    Caught("log-after-fast-forward", "P2", {}, 30, 76100),
+    Caught("ZOOKEEPER-1465", "P2", {"crashes": 0}, 11, 24280, long=True),
+    Caught("unapplied-diff", "P1s", {}, 13, 247746, long=True),
+    Caught("unapplied-diff", "LeaderLogCompleteness", {}, 9, 10041, long=True),
+    Caught("log-after-fast-forward", "P2", {}, 30, 76100, long=True),
     Caught("log-after-fast-forward", "ProcessConsistency", {}, 30, 76100),
     Caught("ZOOKEEPER-4712", "ProcessConsistency", {}, 31, 88219),
     Caught("ZOOKEEPER-4712", "P2", {}, 31, 88219),
     Caught("ZOOKEEPER-4712", "MemDisk", {}, 39, 191541),
-    Caught("ZOOKEEPER-5094", "MemDisk", {"crashes": 2}, 27, 169161),
-    Caught("ZOOKEEPER-5094", "ProcessConsistency", {"crashes": 2}, 32, 202027),
-    Caught("ZOOKEEPER-5094", "AckDurability", {"crashes": 2}, 32, 202027),
-    Caught("ZOOKEEPER-3642", "MemDisk", {"window": 1}, 29, 65526),
-    Caught("ZOOKEEPER-2355", "MemDisk", {}, 30, 74574),
-    Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106),
-    Caught("ZOOKEEPER-4925", "CommittedLogDurability", {"crashes": 2}, 27, 179351),
+    Caught("ZOOKEEPER-5094", "MemDisk", {"crashes": 2}, 27, 169161, long=True),
+    Caught("ZOOKEEPER-5094", "ProcessConsistency", {"crashes": 2}, 32, 202027, long=True),
+    Caught("ZOOKEEPER-5094", "AckDurability", {"crashes": 2}, 32, 202027, long=True),
+    Caught("ZOOKEEPER-3642", "MemDisk", {"window": 1}, 29, 65526, long=True),
+    Caught("ZOOKEEPER-2355", "MemDisk", {}, 30, 74574, long=True),
+    Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106, long=True),
+    Caught("ZOOKEEPER-4925", "CommittedLogDurability", {"crashes": 2}, 27, 179351, long=True),
     Caught("ZOOKEEPER-4925", "CommittedLogCurrent", {}, 15, 27086),
-    Caught("ZOOKEEPER-4882", "LogContiguity", {}, 41, 352339),
-    Caught("ZOOKEEPER-1653", "EpochFiles", {"window": 1}, 31, 85081),
+    Caught("ZOOKEEPER-4882", "LogContiguity", {}, 41, 352339, long=True),
+    Caught("ZOOKEEPER-1653", "EpochFiles", {"window": 1}, 31, 85081, long=True),
     Caught("ZOOKEEPER-2354", "EpochFiles", {"window": 1}, 31, 85081),
     Caught("ZOOKEEPER-1277", "LogContiguity", {"transactions": 2, "counter": 1}, 16, 5075),
     Caught("ZOOKEEPER-962", "ProposalConsistent", {"transactions": 2}, 21, 20256),
-    Caught("ZOOKEEPER-962", "CommitConsistent", {"transactions": 2}, 28, 140651),
-    Caught("ZOOKEEPER-962", "NoExit", {"transactions": 2}, 37, 903878),
+    Caught("ZOOKEEPER-962", "CommitConsistent", {"transactions": 2}, 28, 140651, long=True),
+    Caught("ZOOKEEPER-962", "NoExit", {"transactions": 2}, 37, 903878, long=True),
     Caught("ZOOKEEPER-1136", "CommittedLogDurability", {"crashes": 1}, 23, 30870),
-    Caught("ZOOKEEPER-1136", "P1s", {"crashes": 2}, 35, 718463),
-    Caught("ZOOKEEPER-1136", "LeaderLogCompleteness", {"crashes": 2}, 31, 457072),
-    Caught("ZOOKEEPER-1549", "P2", {"storage": "fine", "crashes": 2, "grain": "coarse"}, 21, 177606),
-    Caught("ZOOKEEPER-2418", "ProposalConsistent", LATE_OBSERVER, 42, 3241197),
-    Caught("ZOOKEEPER-2418", "LogContiguity", LATE_OBSERVER, 52, 5655294),
-    Caught("ZOOKEEPER-2846", "ProposalConsistent", OLD_LOG | {"grain": "coarse"}, 26, 144296),
-    Caught("ZOOKEEPER-2846", "LogContiguity", OLD_LOG | {"grain": "coarse"}, 28, 164485),
-    Caught("ZOOKEEPER-2846", "LocalPrimaryOrder", OLD_LOG | {"grain": "coarse"}, 30, 177738),
-    Caught("ZOOKEEPER-1551", "MemDisk", {"observers": 1, "grain": "coarse"}, 18, 79892),
+    Caught("ZOOKEEPER-1136", "P1s", {"crashes": 2}, 35, 718463, long=True),
+    Caught("ZOOKEEPER-1136", "LeaderLogCompleteness", {"crashes": 2}, 31, 457072, long=True),
+    Caught(
+        "ZOOKEEPER-1549", "P2", {"storage": "fine", "crashes": 2, "grain": "coarse"}, 21, 177606, long=True
+    ),
+    Caught("ZOOKEEPER-2418", "ProposalConsistent", LATE_OBSERVER, 42, 3241197, long=True),
+    Caught("ZOOKEEPER-2418", "LogContiguity", LATE_OBSERVER, 52, 5655294, long=True),
+    Caught("ZOOKEEPER-2846", "ProposalConsistent", OLD_LOG | {"grain": "coarse"}, 26, 144296, long=True),
+    Caught("ZOOKEEPER-2846", "LogContiguity", OLD_LOG | {"grain": "coarse"}, 28, 164485, long=True),
+    Caught("ZOOKEEPER-2846", "LocalPrimaryOrder", OLD_LOG | {"grain": "coarse"}, 30, 177738, long=True),
+    Caught("ZOOKEEPER-1551", "MemDisk", {"observers": 1, "grain": "coarse"}, 18, 79892, long=True),
     Caught("trunc-of-committed", "CommittedLogDurability", {}, 31, 84325),
-    Caught("trunc-of-committed", "P1s", {"crashes": 2}, 45, 1555522),
-    Caught("epoch-strands-server", "CatchUp", {}, 15, 191003),
+    Caught("trunc-of-committed", "P1s", {"crashes": 2}, 45, 1555522, long=True),
+    Caught("epoch-strands-server", "CatchUp", {}, 15, 191003, long=True),
     Caught("half-is-a-quorum", "Leadership1", {"servers": 4, "grain": "coarse"}, 11, 15330),
     Caught("half-is-a-quorum", "Leadership2", {"servers": 4, "grain": "coarse"}, 11, 15330),
     Caught("vote-by-sid", "LeaderLogCompleteness", {}, 28, 55356),
     Caught("vote-by-sid", "P1s", {}, 35, 122314),
     Caught("vote-by-sid", "CommittedLogMonotonicity", {}, 35, 122314),
-    Caught("vote-by-sid", "InitialHistoryIntegrity", {"crashes": 2, "grain": "coarse"}, 36, 468845),
-    Caught("vote-by-sid", "Agreement", {"transactions": 2, "grain": "coarse"}, 31, 147470),
-    Caught("vote-by-sid", "PrefixConsistency", {"transactions": 2, "grain": "coarse"}, 31, 147470),
+    Caught(
+        "vote-by-sid", "InitialHistoryIntegrity", {"crashes": 2, "grain": "coarse"}, 36, 468845, long=True
+    ),
+    Caught("vote-by-sid", "Agreement", {"transactions": 2, "grain": "coarse"}, 31, 147470, long=True),
+    Caught("vote-by-sid", "PrefixConsistency", {"transactions": 2, "grain": "coarse"}, 31, 147470, long=True),
     Caught("vote-by-sid", "PrimaryIntegrity", {"transactions": 2, "grain": "coarse"}, 27, 82354),
     Caught("zxid-without-epoch", "GlobalPrimaryOrder", {}, 22, 19952),
     Caught("accepted-epoch-forgotten", "EpochFiles", {}, 6, 149),
@@ -127,36 +141,43 @@ CAUGHT = [
     Caught("acknowledged-before-logged", "CommittedLogDurability", {}, 21, 14998),
     Caught("acknowledged-before-logged", "P1s", {}, 34, 108342),
     Caught("no-trunc", "P2", {}, 36, 138598),
-    Caught("recency-unchecked", "ProcessConsistency", {}, 30, 361223),
-    Caught("recency-unchecked", "P1s", {}, 21, 127686),
-    Caught("no-trunc", "ProcessConsistency", {}, 32, 94290),
-    Caught("no-trunc", "TotalOrder", {"transactions": 2, "grain": "coarse"}, 34, 204527),
+    Caught("recency-unchecked", "ProcessConsistency", {}, 30, 361223, long=True),
+    Caught("recency-unchecked", "P1s", {}, 21, 127686, long=True),
+    Caught("no-trunc", "ProcessConsistency", {}, 32, 94290, long=True),
+    Caught("no-trunc", "TotalOrder", {"transactions": 2, "grain": "coarse"}, 34, 204527, long=True),
     Caught("uptodate-before-quorum", "CommittedLogDurability", {}, 15, 9217),
     Caught("uptodate-forgotten", "Deadlock", {}, 28, 30107),
     Caught("uptodate-forgotten", "Recovery", {}, 1, 45535),
     Caught("uptodate-forgotten", "CatchUp", {}, 1, 45535),
     Caught("uptodate-forgotten", "Progress", {}, 1, 45535),
-    Caught("observers-count", "CommittedLogDurability", {"observers": 1, "grain": "coarse"}, 25, 472882),
+    Caught(
+        "observers-count",
+        "CommittedLogDurability",
+        {"observers": 1, "grain": "coarse"},
+        25,
+        472882,
+        long=True,
+    ),
     Caught("ZOOKEEPER-2172", "ConfigurationCurrent", {}, 28, 13412),
     Caught("ZOOKEEPER-3829", "ChangeEnds", {}, 22, 1991),
-    Caught("reconfig-forgotten", "QuorumsIntersect", {}, 15, 196811),
+    Caught("reconfig-forgotten", "QuorumsIntersect", {}, 15, 196811, long=True),
     Caught("reconfig-activated-early", "ConfigurationCommitted", {}, 13, 1124),
-    Caught("reconfig-not-activated", "ConfigurationCurrent", {}, 23, 22815),
-    Caught("reconfig-stalls-writes", "Progress", {}, 13, 1974),
-    Caught("reconfig-strands-server", "Join", {}, 11, 45590),
+    Caught("reconfig-not-activated", "ConfigurationCurrent", {}, 23, 22815, long=True),
+    Caught("reconfig-stalls-writes", "Progress", {}, 13, 1974, long=True),
+    Caught("reconfig-strands-server", "Join", {}, 11, 45590, long=True),
     Caught("reconfig-leader-removed", "ChangeEnds", {}, 12, 314),
     Caught("reconfig-stalls-election", "ElectionTerminates", {}, 10, 3717),
     Caught("reconfig-stalls-election", "Recovery", {}, 10, 3717),
-    Caught("reconfig-stalls-promotion", "Progress", {}, 3, 516893),
-    Caught("reconfig-promotes-unlogged", "AckDurability", {}, 12, 23536),
-    Caught("reconfig-promotes-unlogged", "CommittedLogDurability", {}, 18, 116129),
-    Caught("reconfig-joiner-ahead", "Recovery", {}, 19, 444156),
-    Caught("overwritten-snapshot", "P1s", {}, 15, 461713),
-    Caught("overwritten-snapshot", "CommittedLogDurability", {}, 9, 38775),
+    Caught("reconfig-stalls-promotion", "Progress", {}, 3, 516893, long=True),
+    Caught("reconfig-promotes-unlogged", "AckDurability", {}, 12, 23536, long=True),
+    Caught("reconfig-promotes-unlogged", "CommittedLogDurability", {}, 18, 116129, long=True),
+    Caught("reconfig-joiner-ahead", "Recovery", {}, 19, 444156, long=True),
+    Caught("overwritten-snapshot", "P1s", {}, 15, 461713, long=True),
+    Caught("overwritten-snapshot", "CommittedLogDurability", {}, 9, 38775, long=True),
     Caught("snapshot-during-shutdown", "P2", {"crashes": 0}, 25, 245444),
     Caught("trunc-after-snap", "P2", {}, 22, 358890),
     Caught("ZOOKEEPER-1783", "ConfigurationCurrent", {}, 12, 1211),
-    Caught("ZOOKEEPER-2865", "Join", {}, 13, 4208990),
+    Caught("ZOOKEEPER-2865", "Join", {}, 13, 4208990, long=True),
     Caught("new-quorum-alone", "QuorumsIntersect", {}, 7, 82),
     Caught("changes-overlap", "OnePendingChange", {}, 8, 161),
     Caught("cut-change-kept", "CutChangeForgotten", {}, 17, 21380),
@@ -166,25 +187,8 @@ CAUGHT = [
 ]
 
 
-def select_quick_rows() -> set[tuple[str, str]]:
-    """Select the cheapest rows that cover each variant and each property, except those over `MAX_QUICK_STATES`."""
-    chosen: list[Caught] = []
-    for row in sorted(CAUGHT, key=lambda row: row.states):
-        if row.variant not in {c.variant for c in chosen} or row.property not in {c.property for c in chosen}:
-            chosen.append(row)
-    return {(row.variant, row.property) for row in chosen if row.states < MAX_QUICK_STATES}
-
-
-MAX_QUICK_STATES = 10_000
-QUICK = select_quick_rows()
-
-
-def make_param(row: Caught) -> Any:
-    marks = [] if (row.variant, row.property) in QUICK else [pytest.mark.slow]
-    return pytest.param(row, id=f"{row.variant}-{row.property}", marks=marks)
-
-
-@pytest.mark.parametrize("row", [make_param(row) for row in CAUGHT])
+@pytest.mark.slow
+@pytest.mark.parametrize("row", [row.to_param() for row in CAUGHT])
 def test_variant_is_caught(row: Caught) -> None:
     scope = {"release": "fixed", **row.bounds}
     result = check(model, scope, Options(properties=(row.property,), workers=2), variant=row.variant)

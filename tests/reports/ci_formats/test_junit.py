@@ -46,6 +46,7 @@ def test_dots_in_title_do_not_create_jenkins_packages(samples: Samples) -> None:
     assert classes == {"zabcheck.zookeeper --release 3_9_4 --variant X"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("status", ["failed", "undecided", "skipped"])
 def test_untrusted_text_cannot_add_elements(status: str) -> None:
     case = Case(HOSTILE, status, HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))  # type: ignore[arg-type]

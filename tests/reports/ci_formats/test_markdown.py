@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.markdown import render_markdown
 from zabcheck.reports.ci_formats.suite import Case, Suite, wrap_sentences
@@ -33,6 +35,7 @@ def test_lists_failures_first_and_groups_skipped_cases(samples: Samples) -> None
     assert "    1. elect(s1)" in report.decode().splitlines()
 
 
+@pytest.mark.slow
 def test_untrusted_text_cannot_add_markup() -> None:
     report = render_markdown([Suite(HOSTILE, (Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000),))])
     assert len(report) < 100_000

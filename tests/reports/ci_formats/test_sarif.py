@@ -57,6 +57,7 @@ def test_case_without_location_falls_back_to_suite_subject(
     assert uris == ["zab", "x%20y"]
 
 
+@pytest.mark.slow
 def test_untrusted_text_is_sanitized_and_truncated() -> None:
     case = Case(HOSTILE, "failed", HOSTILE, HOSTILE * 1_000_000, (Location(HOSTILE, 1),))
     report = render_sarif([Suite(HOSTILE, (case,))])
@@ -78,6 +79,7 @@ def list_messages(text):
     ]
 
 
+@pytest.mark.slow
 @given(st.lists(st.sampled_from([*"{}[]()\\0a ", "](", "{0}"]), min_size=1).map("".join))
 @example("holders = {2}")
 @example(r"[text](https://example.com) \[text\\](1)")

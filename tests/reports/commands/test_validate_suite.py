@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from zabcheck import validate
 from zabcheck.reports.commands.validate_suite import build_validation_suite
 
@@ -11,6 +13,7 @@ RECORDINGS = Path(__file__).parents[3] / "src/zabcheck/recordings"
 LOST = Path("lost-write.zip")
 
 
+@pytest.mark.slow
 def test_findings_with_one_cause_fail_one_case(monkeypatch, golden) -> None:
     monkeypatch.chdir(RECORDINGS)  # locations repeat the given path and are never wrapped
     outcome = validate(LOST)

@@ -69,6 +69,7 @@ def render_lines(diagram: Diagram, width: int = 80) -> list[str]:
     return stream.getvalue().splitlines()
 
 
+@pytest.mark.slow
 def test_svg_has_group_per_row_arrow_and_disk_write(orphan: Diagram) -> None:
     picture = ET.fromstring(svg.render_sequence_svg(orphan))  # noqa: S314 - trusted output
     assert len(picture.findall(f".//{SVG}g[@class='row']")) == len(orphan.rows) == 34
@@ -85,6 +86,7 @@ def test_terminal_shows_arrows_crashes_and_losses(samples: Samples, golden: Any)
     golden("\n".join(render_lines(build_diagram(samples))))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [20, 40, 80, 200])
 def test_no_line_is_wider_than_the_terminal(orphan: Diagram, width: int) -> None:
     assert max(map(len, render_lines(orphan, width))) <= width

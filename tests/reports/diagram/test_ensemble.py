@@ -15,6 +15,8 @@ from zabcheck.model import models
 from zabcheck.model.zookeeper.scenarios import SCENARIOS
 from zabcheck.reports.diagram.ensemble_svg import EnsemblePicture
 
+pytestmark = pytest.mark.slow
+
 FAULTS = {"transactions": 6, "crashes": 3, "partitions": 2, "epochs": 9, "rounds": 9}
 SCOPES = {
     "failover": ("failover", FAULTS),
@@ -48,7 +50,16 @@ def render_all(views):
     return list(map(EnsemblePicture(views).render, views))
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 3))])
+@pytest.mark.long_cases(
+    "five servers-0",
+    "five servers-1",
+    "five servers-2",
+    "threads-0",
+    "reconfiguration-0",
+    "reconfiguration-1",
+    "reconfiguration-2",
+)
+@pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("scope", SCOPES)
 def test_picture_matches_the_state_after_every_step(scope, seed):
     name, options = SCOPES[scope]

@@ -63,6 +63,7 @@ def test_received_message_keeps_its_label_beside_a_lost_one() -> None:
     assert list_labels(lay_out(3, lost, deliver(2, 0, "new vote"))) == [[], ["new vote"]]
 
 
+@pytest.mark.slow
 @given(st.integers(1, 9), st.data())
 def test_labels_fit_between_their_lanes(lanes: int, data: st.DataObject) -> None:
     lane = st.none() | st.integers(0, lanes - 1)

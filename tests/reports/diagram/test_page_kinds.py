@@ -70,6 +70,7 @@ def page_file(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathF
     return file
 
 
+@pytest.mark.long_except("history-light-1280")
 @pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
 def test_page_is_accessible_and_fits_viewport(page: Page, page_file: Path, scheme: Any, width: int) -> None:
     page.tab.emulate_media(color_scheme=scheme)
@@ -80,6 +81,7 @@ def test_page_is_accessible_and_fits_viewport(page: Page, page_file: Path, schem
     assert tab.evaluate(FITS)
 
 
+@pytest.mark.long_except("history")
 def test_print_layout_is_light_and_shows_all_steps(page: Page, page_file: Path) -> None:
     page.tab.emulate_media(media="print", color_scheme="dark")
     page.tab.set_viewport_size({"width": 720, "height": 1000})

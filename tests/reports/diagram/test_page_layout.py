@@ -74,8 +74,8 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "command",
     [
-        "demo lost-write",
-        "demo orphan-discarded",
+        pytest.param("demo lost-write", marks=pytest.mark.long),
+        pytest.param("demo orphan-discarded", marks=pytest.mark.long),
         "check zab --variant leader-keeps-its-history --property P1s",
     ],
 )
@@ -107,7 +107,7 @@ def test_recipe_shows_all_clients(page: Page, tmp_path: Path) -> None:
     assert find_layout_problems(tab) == {}
 
 
-@pytest.mark.parametrize("election", ["coarse", "fine"])
+@pytest.mark.parametrize("election", [pytest.param("coarse", marks=pytest.mark.long), "fine"])
 def test_shows_five_servers(page: Page, tmp_path: Path, election: str) -> None:
     model = models()["zookeeper"]
     explorer = Explorer(model, model.scope(servers=5, election=election))
@@ -120,7 +120,7 @@ def test_shows_five_servers(page: Page, tmp_path: Path, election: str) -> None:
     assert find_layout_problems(tab) == {}
 
 
-@pytest.mark.parametrize("name", ["emptied", "no-quorum"])
+@pytest.mark.parametrize("name", ["emptied", pytest.param("no-quorum", marks=pytest.mark.long)])
 def test_conforming_recording_leads_with_data_loss_or_outage(
     page: Page, tmp_path: Path, capsys: pytest.CaptureFixture[str], name: str
 ) -> None:

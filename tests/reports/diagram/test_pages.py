@@ -178,7 +178,9 @@ def test_filters_steps_by_kind_and_lane(page: Page, file: Path) -> None:
     ]
 
 
-@pytest.mark.parametrize(("scheme", "width"), [("light", 1280), ("dark", 375)])
+@pytest.mark.parametrize(
+    ("scheme", "width"), [("light", 1280), pytest.param("dark", 375, marks=pytest.mark.long)]
+)
 def test_page_is_accessible_and_fits_viewport(
     page: Page, file: Path, violated: CheckResult, scheme: Any, width: int
 ) -> None:
@@ -227,7 +229,7 @@ def test_untrusted_text_cannot_add_scripts_or_images(page: Page, file: Path, sam
     assert "10,000,000 characters" in tab.locator(".detail").inner_text()
 
 
-@pytest.mark.parametrize("width", [1280, 375])
+@pytest.mark.parametrize("width", [pytest.param(1280, marks=pytest.mark.long), 375])
 def test_long_trace_keeps_selection_and_header_visible(
     page: Page, file: Path, samples: Samples, width: int
 ) -> None:

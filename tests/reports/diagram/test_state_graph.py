@@ -25,12 +25,14 @@ def graph() -> StateGraph:
     return build_state_graph(ZAB, SMALL)
 
 
+@pytest.mark.slow
 def test_graph_has_every_reachable_state(graph: StateGraph) -> None:
     assert len(graph.nodes) == 293  # TLC finds the same number
     assert {node.level for node in graph.nodes[:1]} == {1}
     assert sum(node.states for node in graph.nodes) == 293
 
 
+@pytest.mark.slow
 def test_collapse_merges_states_with_equal_fields(graph: StateGraph) -> None:
     collapsed = build_state_graph(ZAB, SMALL, ["servers[*].role"])
     assert sum(node.states for node in collapsed.nodes) == 293
@@ -48,6 +50,7 @@ def test_rejects_oversized_graph_and_unknown_field(golden) -> None:
     golden(error.value)
 
 
+@pytest.mark.slow
 def test_graphml_and_json_round_trip(graph: StateGraph) -> None:
     read = nx.parse_graphml(formats.render_graphml(graph), force_multigraph=True)
     assert (len(read), read.number_of_edges()) == (293, len(graph.edges))

@@ -91,6 +91,7 @@ def test_known_startup_error_without_a_quorum_keeps_the_data(message, kind, tmp_
     assert "version-2" not in text
 
 
+@pytest.mark.slow
 def test_redacted_advice_names_no_host(tmp_path, capsys):
     assert main(["validate", str(outages.write("unresolved", tmp_path)), "--redact"]) == 4
     output = capsys.readouterr().out

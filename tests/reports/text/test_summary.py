@@ -81,6 +81,7 @@ def test_guarantees_during_an_outage_need_verbose(tmp_path):
     assert [len(list_lines(outcome, "Guarantee", verbose=verbose)) for verbose in (False, True)] == [0, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logs", "changes", "is_warned"),
     [
@@ -110,6 +111,7 @@ def test_only_a_snapshot_that_is_being_written_is_no_damage(logs, changes, is_wa
     assert any("snapshot.1000000" in line for line in list_lines(outcome, "Warning", "Cause")) == is_warned
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("build", "disks", "removed", "reason", "missing", "text"),
     [

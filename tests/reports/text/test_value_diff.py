@@ -71,11 +71,13 @@ def test_parses_only_one_balanced_value() -> None:
 texts = st.text(alphabet=[*OPENING_BRACKETS, *CLOSING_BRACKETS, *"ab=, →"], max_size=30)
 
 
+@pytest.mark.slow
 @given(texts, texts)
 def test_diff_accepts_arbitrary_text(before: str, after: str) -> None:
     assert format_diff(before, after)
 
 
+@pytest.mark.slow
 @given(texts, st.integers(1, 40))
 def test_shortened_text_fits(text: str, width: int) -> None:
     assert len(abbreviate(text, width)) <= width
@@ -84,6 +86,7 @@ def test_shortened_text_fits(text: str, width: int) -> None:
 items = st.lists(st.sampled_from("abc"), max_size=5)
 
 
+@pytest.mark.slow
 @given(items, items)
 def test_tuple_diff_can_be_applied(before: list[str], after: list[str]) -> None:
     """Applying the diff of two tuples to the first yields the second."""

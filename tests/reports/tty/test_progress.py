@@ -74,6 +74,7 @@ def test_log_gets_plain_line_every_five_seconds(golden: Any) -> None:
     assert "\x1b" not in stream.getvalue()
 
 
+@pytest.mark.slow
 def test_terminal_display_is_redrawn_and_erased() -> None:
     stream = Terminal()
     report_search(stream)
@@ -84,6 +85,7 @@ def test_terminal_display_is_redrawn_and_erased() -> None:
     assert text.endswith("\x1b[2K")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", [40, 60, 80, 120])
 def test_display_fits_terminal_width(width: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", str(width))

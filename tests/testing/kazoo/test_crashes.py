@@ -19,6 +19,8 @@ from zabcheck.cli.main import main
 from zabcheck.testing import exclusive
 from zabcheck.testing.kazoo.model import build_kazoo_model
 
+pytestmark = pytest.mark.slow
+
 RECIPES = Path(__file__).parents[2] / "recipes" / "kazoo"
 NOT_EXPLORED = "crashes were not explored; `--crashes 1`"
 ONE_CRASH = {"losses": 0, "expiries": 0, "request_timeouts": 0, "crashes": 1}
@@ -38,12 +40,11 @@ def test_only_a_crash_violates_the_property(name: str) -> None:
     assert check(file, clients=case.clients, crashes=0) == "holds"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "scope"),
     [
         ("lock", {"crashes": 2}),
-        ("lock_with_sync", {"losses": 1}),
+        pytest.param("lock_with_sync", {"losses": 1}, marks=pytest.mark.long),
         ("election", {}),
         ("read_write_lock", {}),
     ],
@@ -145,7 +146,6 @@ def test_a_pass_says_whether_crashes_were_explored(crashes: int, tmp_path: Path,
         assert (NOT_EXPLORED in output) == (not crashes)
 
 
-@pytest.mark.slow
 def test_a_gate_says_that_crashes_were_not_explored(tmp_path: Path, capsys) -> None:
     gate, report = tmp_path / "zabcheck.toml", tmp_path / "gate.json"
     gate.write_text(

@@ -75,6 +75,7 @@ STORES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("setup", "store", "load"), STORES.values(), ids=STORES)
 def test_stored_value_is_state_and_is_private_to_a_run(
     setup: str, store: str, load: str, tmp_path: Path
@@ -85,6 +86,7 @@ def test_stored_value_is_state_and_is_private_to_a_run(
     assert verdicts == ["violated", "violated", "holds"]
 
 
+@pytest.mark.slow
 def test_clients_do_not_share_an_imported_module(tmp_path: Path) -> None:
     (tmp_path / "eager_registry.py").write_text("names = []")
     (tmp_path / "lazy_registry.py").write_text("from time import time\nnames = []")
@@ -318,6 +320,8 @@ PROGRAMS = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("queue is polled with a timeout", "pool with two workers")
 @pytest.mark.parametrize("program", PROGRAMS.values(), ids=PROGRAMS)
 def test_program_has_the_expected_verdict(program: tuple[str, ...], tmp_path: Path) -> None:
     violated, *source = program
@@ -327,6 +331,7 @@ def test_program_has_the_expected_verdict(program: tuple[str, ...], tmp_path: Pa
         assert any(name in str(result) for name in ("AssertionError", "Empty", "must be non-negative"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", ["c1", "c2"])
 def test_uuids_of_two_clients_sort_either_way(first: str, tmp_path: Path) -> None:
     setup = "def after(client, results):\n    names = client.get_children('/jobs')\n    assert "
@@ -335,6 +340,7 @@ def test_uuids_of_two_clients_sort_either_way(first: str, tmp_path: Path) -> Non
     assert get_violation(check(tmp_path, body, setup, clients=2)) == "AsExpected"
 
 
+@pytest.mark.slow
 def test_polling_loop_has_finitely_many_states(tmp_path: Path) -> None:
     """The loop keeps a logger and a clock reading, and calls a builtin around its request."""
     body = """

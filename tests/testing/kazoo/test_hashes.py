@@ -153,6 +153,7 @@ def test_a_hash_in_a_helper_module_is_refused(helper, body, setup, tmp_path, mon
         sys.modules.pop("sharding", None)
 
 
+@pytest.mark.slow
 def test_hashes_that_stay_in_one_process_are_accepted(tmp_path):
     setup = CLASSES + dedent("""
         def shard(n):

@@ -33,21 +33,21 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
     ("file", "losses", "expiries"),
     [
         ("lock", 0, 0),
-        ("lock", 0, 1),
-        ("lock_with_sync", 1, 0),
+        pytest.param("lock", 0, 1, marks=pytest.mark.long),
+        pytest.param("lock_with_sync", 1, 0, marks=pytest.mark.long),
         ("read_write_lock", 0, 0),
-        ("semaphore", 0, 0),
+        pytest.param("semaphore", 0, 0, marks=pytest.mark.long),
         ("election", 0, 0),
         ("barrier", 0, 0),
-        ("double_barrier_watched", 0, 0),
+        pytest.param("double_barrier_watched", 0, 0, marks=pytest.mark.long),
         ("plain_queue", 0, 0),
-        ("locking_queue", 0, 0),
+        pytest.param("locking_queue", 0, 0, marks=pytest.mark.long),
         ("counter", 0, 0),
-        ("party", 1, 0),
-        ("shallow_party", 1, 0),
-        ("data_watch", 1, 0),
+        pytest.param("party", 1, 0, marks=pytest.mark.long),
+        pytest.param("shallow_party", 1, 0, marks=pytest.mark.long),
+        pytest.param("data_watch", 1, 0, marks=pytest.mark.long),
         ("children_watch", 0, 0),
-        ("tree_cache", 0, 0),
+        pytest.param("tree_cache", 0, 0, marks=pytest.mark.long),
     ],
 )
 def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
@@ -56,6 +56,7 @@ def test_kazoo_recipe_holds(file: str, losses: int, expiries: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("barrier-1-0-Deadlock-5")
 @pytest.mark.parametrize(
     ("file", "losses", "expiries", "violated", "steps"),
     [
@@ -159,16 +160,17 @@ def lock_with_timeout(client: Any, me: str) -> None:
         lock.release()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "violated"),
     [
         (no_lock, "MutualExclusion"),
         (readers, ""),
         (lost_wakeup, "Deadlock"),
-        pytest.param(two_threads, "NoFailure", marks=pytest.mark.slow),
+        pytest.param(two_threads, "NoFailure", marks=pytest.mark.long),
         (asserts_in_a_callback, "NoFailure"),
         (polls, ""),
-        (lock_with_timeout, ""),
+        pytest.param(lock_with_timeout, "", marks=pytest.mark.long),
     ],
 )
 def test_client_function_has_the_expected_verdict_in_both_engines(work: Any, violated: str) -> None:
@@ -178,6 +180,7 @@ def test_client_function_has_the_expected_verdict_in_both_engines(work: Any, vio
     assert (interpreted.verdict, interpreted.distinct_states) == (result.verdict, result.distinct_states)
 
 
+@pytest.mark.slow
 def test_outstanding_write_may_be_applied_after_connection_loss() -> None:
     without_loss = zabcheck.check(two_writes_at_once, {"losses": 0, "expiries": 0})
     with_loss = zabcheck.check(two_writes_at_once, {"losses": 1, "expiries": 0})
@@ -237,6 +240,7 @@ def test_invalid_client_code_is_reported_with_its_line(
     assert "\n" not in str(error.value)
 
 
+@pytest.mark.slow
 def test_mutual_exclusion_is_undecided_if_no_client_enters(golden: Any, tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
@@ -253,6 +257,7 @@ def test_mutual_exclusion_is_undecided_if_no_client_enters(golden: Any, tmp_path
         golden(result.reason)
 
 
+@pytest.mark.slow
 def test_an_error_in_a_thread_is_a_failure(tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
@@ -264,6 +269,7 @@ def test_an_error_in_a_thread_is_a_failure(tmp_path: Path) -> None:
     assert result.counterexample.property == "NoFailure"
 
 
+@pytest.mark.slow
 def test_after_receives_the_returned_values(tmp_path: Path) -> None:
     file = tmp_path / "mine.py"
     file.write_text(
@@ -283,6 +289,7 @@ def test_selects_one_of_several_functions_by_name(tmp_path: Path, golden) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("states", "samples"), [(500, 15), (1_500, 60)], ids=["small", "large"])
 def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch, states, samples) -> None:
     """State merging is sound: a client's next step depends on its state hash, not on its history."""
@@ -312,7 +319,14 @@ def test_tasks_with_the_same_hash_have_the_same_successor(monkeypatch, states, s
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("work", [lost_wakeup, two_threads, lock_with_timeout])
+@pytest.mark.parametrize(
+    "work",
+    [
+        lost_wakeup,
+        pytest.param(two_threads, marks=pytest.mark.long),
+        pytest.param(lock_with_timeout, marks=pytest.mark.long),
+    ],
+)
 def test_disabling_state_hashing_only_adds_states(work: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     scope = {"losses": 0, "expiries": 0}
     hashed = zabcheck.check(build_kazoo_model(work), scope)

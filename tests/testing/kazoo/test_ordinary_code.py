@@ -82,7 +82,8 @@ LISTENERS = {
 }
 
 
-@pytest.mark.parametrize("fault", ["losses", pytest.param("expiries", marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["losses", "expiries"])
 @pytest.mark.parametrize(("violated", "body"), LISTENERS.values(), ids=LISTENERS)
 def test_a_listener_blocks_only_the_connection_thread(violated, body, fault, tmp_path):
     result = check(tmp_path, body, LISTEN, request_timeouts=0, **{fault: 1})
@@ -155,6 +156,7 @@ PROGRAMS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("violated", "body"), PROGRAMS.values(), ids=PROGRAMS)
 def test_program_has_the_expected_verdict(violated, body, tmp_path):
     assert get_violation(check(tmp_path, body, "import sys")) == violated
@@ -182,7 +184,8 @@ def test_an_unexplored_use_of_a_draw_or_a_time_is_refused(body, tmp_path):
         check(tmp_path, body)
 
 
-@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in range(1, 12))])
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(12))
 def test_comparisons_of_a_wide_draw_agree_with_enumeration(seed, tmp_path):
     rng = random.Random(seed)
     values = range(start := rng.randint(-9, 9), start + 60 * (step := rng.choice([1, 3, -2])), step)
@@ -220,6 +223,7 @@ def test_loguru_is_turned_off(tmp_path):
     assert get_violation(check(tmp_path, swallowed)) == "NoFailure"
 
 
+@pytest.mark.slow
 def test_counterexample_shows_the_thread_that_stores_a_stale_value(tmp_path):
     setup = """
         class Config:

@@ -95,6 +95,7 @@ def use_global_client(_: Any, me: str) -> None:
     assert (states, len(GLOBAL_CLIENT.state_listeners)) == (["CONNECTED"], 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [subclass, restart, change_root, change_user, use_global_client])
 def test_correct_code_holds(work: Any) -> None:
     assert find_violation(work) is None
@@ -114,11 +115,13 @@ def stop_in_callback(client: Any, me: str) -> None:
     client.create("/a")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [use_after_stop, forget_to_start, stop_in_callback])
 def test_a_misused_client_fails(work: Any) -> None:
     assert find_violation(work) == "NoFailure"
 
 
+@pytest.mark.slow
 def test_a_finalizer_does_not_stop_the_client_of_a_later_replay() -> None:
     class Application:
         def __init__(self) -> None:
@@ -137,6 +140,7 @@ def test_a_finalizer_does_not_stop_the_client_of_a_later_replay() -> None:
     assert find_violation(work) is None
 
 
+@pytest.mark.slow
 def test_a_replaced_connection_handler_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
     class WireHandler(ConnectionHandler):
         def _read_response(self, *_: object) -> None:
@@ -146,6 +150,7 @@ def test_a_replaced_connection_handler_is_ignored(monkeypatch: pytest.MonkeyPatc
     assert find_violation(restart) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stops", "violation"), [(True, None), (False, "Deadlock")])
 def test_stop_releases_ephemeral_nodes(*, stops: bool, violation: str | None) -> None:
     def work(_: Any, me: str) -> None:
@@ -159,6 +164,7 @@ def test_stop_releases_ephemeral_nodes(*, stops: bool, violation: str | None) ->
     assert find_violation(work, lambda client: client.create("/lock"), clients=2) == violation
 
 
+@pytest.mark.slow
 def test_an_ephemeral_node_outlives_a_stop_during_a_connection_loss() -> None:
     assert find_violation(restart, losses=1) == "NoFailure"
 
@@ -178,6 +184,7 @@ def test_a_session_that_is_left_open_expires(fault: str) -> None:
     assert find_violation(work, **{fault: 1}) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("max_tries", "violation"), [(-1, None), (1, "Deadlock")])
 def test_a_limited_connection_retry_can_give_up(max_tries: int, violation: str | None) -> None:
     def work(_: Any, me: str) -> None:

@@ -111,6 +111,7 @@ def expects_second_write_to_wait_for_first_response(client: Any, me: str) -> Non
     assert first.successful() or not client.exists("/b")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "fault"),
     [
@@ -131,6 +132,7 @@ def test_code_fails_with_the_fault_and_only_then(work: Any, fault: str) -> None:
     assert [get_outcome(check(work, **{fault: budget})) for budget in (0, 1)] == ["holds", "NoFailure"]
 
 
+@pytest.mark.slow
 def test_connection_loss_keeps_the_session() -> None:
     assert check(reads_own_ephemeral_node, losses=1).verdict == "holds"
     assert check(expects_no_lost_state, losses=1).verdict == "holds"
@@ -270,6 +272,7 @@ def make_spawner(spawn: Any) -> Any:
     return work
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spawn",
     [
@@ -282,6 +285,7 @@ def test_arguments_of_an_unstarted_thread_are_state(spawn: Any) -> None:
     assert get_outcome(check(make_spawner(spawn), clients=2)) == "NoFailure"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "scope", "violated"),
     [
@@ -411,6 +415,7 @@ def enters_block_under_thread_lock(client: Any, me: str) -> None:
     use()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "scope"),
     [
@@ -432,6 +437,7 @@ def test_correct_code_holds(work: Any, scope: dict[str, int]) -> None:
     assert (get_outcome(result), result.properties["AllReturn"].verdict) == ("holds", "reached")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [0, 1, 8])
 def test_assuming_first_options_loses_no_outcome(limit: int, monkeypatch: pytest.MonkeyPatch) -> None:
     def work(client: Any, me: str) -> None:
@@ -442,6 +448,7 @@ def test_assuming_first_options_loses_no_outcome(limit: int, monkeypatch: pytest
     assert check(work).terminal_states == 2**3
 
 
+@pytest.mark.slow
 def test_after_waits_for_threads_and_may_sleep() -> None:
     def work(client: Any, me: str) -> None:
         start_thread(lambda: (time.sleep(1), client.create("/x")))  # type: ignore[func-returns-value]
@@ -453,6 +460,7 @@ def test_after_waits_for_threads_and_may_sleep() -> None:
     assert check(work, after=after).verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "outcome"), [(False, "AsExpected"), (True, "holds"), (0, "holds")])
 def test_after_fails_if_it_returns_false(value: Any, outcome: str) -> None:
     assert get_outcome(check(reads_own_ephemeral_node, after=lambda client, results: value)) == outcome
@@ -485,12 +493,18 @@ def test_expired_holder_violates_only_the_opt_in_property() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("get_token", "verdict"), [(lambda n: n, "holds"), (lambda n: -n, "violated"), (lambda _: 7, "violated")]
+    ("get_token", "verdict"),
+    [
+        pytest.param(lambda n: n, "holds", marks=pytest.mark.long),
+        pytest.param(lambda n: -n, "violated", marks=pytest.mark.long),
+        (lambda _: 7, "violated"),
+    ],
 )
 def test_fencing_needs_increasing_tokens(get_token: Any, verdict: str) -> None:
     assert check(make_holder(get_token), "ExclusionAcrossExpiry", clients=2, expiries=1).verdict == verdict
 
 
+@pytest.mark.slow
 def test_tokens_do_not_replace_a_lock() -> None:
     def work(client: Any, me: str) -> None:
         with exclusive("it", token=int(me[1])):
@@ -504,6 +518,7 @@ def test_token_must_be_an_integer() -> None:
         check(make_holder(str))
 
 
+@pytest.mark.slow
 def test_client_that_ignores_an_expiry_counts_for_mutual_exclusion() -> None:
     def work(client: Any, me: str) -> None:
         try:
@@ -539,6 +554,7 @@ def test_unreached_block_in_imported_module_is_undecided(name: str, source: str,
     assert (result.verdict, result.stop_reason.properties) == ("incomplete", ("MutualExclusion",))
 
 
+@pytest.mark.slow
 def test_pass_lists_its_assumptions(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file, report = tmp_path / "mine.py", tmp_path / "result.json"
     file.write_text("def work(client, me):\n    client.exists('/x')\n")
@@ -556,6 +572,7 @@ def test_pass_lists_its_assumptions(tmp_path: Path, capsys: pytest.CaptureFixtur
     assert "--verbose" in summary
 
 
+@pytest.mark.slow
 def test_summary_has_the_faults_requests_and_lines(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -575,5 +592,6 @@ def test_summary_has_the_faults_requests_and_lines(
         assert text in output
 
 
+@pytest.mark.slow
 def test_accepts_the_service_bounds_as_scope() -> None:
     assert zabcheck.check(reads_own_ephemeral_node, Bounds(clients=1, expiries=0)).verdict == "holds"

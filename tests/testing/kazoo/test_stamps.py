@@ -7,6 +7,8 @@ import pytest
 from tests.testing.kazoo.test_environment import check, get_violation
 from zabcheck import ContractError
 
+pytestmark = pytest.mark.slow
+
 # Two members have registered. `a` and `b` are their JSON records, and `line` and `bare` are plain text.
 REGISTER = """\
 import ast, hashlib, re, struct; from zabcheck.testing import exclusive
@@ -44,7 +46,6 @@ def test_the_rest_of_the_data_is_checked(tmp_path):
     assert get_violation(result) == "NoFailure"
 
 
-@pytest.mark.slow
 def test_members_read_the_records_of_each_other(tmp_path):
     body = """
         info = {'pid': os.getpid(), 'started': time.time()}

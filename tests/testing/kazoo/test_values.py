@@ -40,6 +40,7 @@ def find_violation(work: Any, before: Any = None, after: Any = None, **scope: in
     return result.counterexample and result.counterexample.property
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "first",
     [
@@ -65,6 +66,7 @@ def test_code_that_relies_on_sorted_children_fails(first: Any) -> None:
     assert find_violation(work, create_children) == "NoFailure"
 
 
+@pytest.mark.slow
 def test_one_list_of_children_keeps_its_order() -> None:
     def work(client: Any, me: str) -> None:
         names = client.get_children("/p")
@@ -76,6 +78,7 @@ def test_one_list_of_children_keeps_its_order() -> None:
     assert find_violation(work, create_children) is None
 
 
+@pytest.mark.slow
 def test_sorting_children_adds_no_states() -> None:
     def sort(client: Any, me: str) -> None:
         names = client.get_children("/p")
@@ -163,6 +166,7 @@ def authenticate(client: Any, me: str) -> None:
         client.set("/a", b"")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "work",
     [read_own_stat, share_zxid_in_transaction, compare_whole_stats, count_queue, use_root, authenticate],
@@ -215,6 +219,7 @@ def assume_watcher_order(client: Any, me: str) -> None:
     client.exists("/p")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "work",
     [
@@ -232,6 +237,7 @@ def test_a_wrong_assumption_fails(work: Any) -> None:
     assert find_violation(work, create_children) == "NoFailure"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("field", "violation"), [("czxid", None), ("ctime", "MutualExclusion")])
 def test_only_zxids_order_the_nodes_of_two_clients(field: str, violation: str | None) -> None:
     def work(client: Any, me: str) -> None:
@@ -244,6 +250,7 @@ def test_only_zxids_order_the_nodes_of_two_clients(field: str, violation: str | 
     assert find_violation(work, clients=2) == violation
 
 
+@pytest.mark.slow
 def test_clients_agree_on_timestamps() -> None:
     def work(client: Any, me: str) -> Any:
         paths = sorted(["/p/a1", "/p/b1"], reverse=me == "c2")
@@ -256,6 +263,7 @@ def test_clients_agree_on_timestamps() -> None:
     assert find_violation(work, create_children, after, clients=2) is None
 
 
+@pytest.mark.slow
 def test_a_zxid_keeps_its_order_in_data_and_results() -> None:
     def work(client: Any, me: str) -> Any:
         token = client.set("/p", me.encode()).mzxid
@@ -283,6 +291,7 @@ def test_only_the_fields_that_code_names_are_tracked() -> None:
     assert find_tracked_fields(lambda client, me: client.DataWatch("/a")) == {"mzxid"}
 
 
+@pytest.mark.slow
 def test_an_untracked_field_is_refused() -> None:
     def work(client: Any, me: str) -> None:
         client.create(f"/{me}")
@@ -293,6 +302,7 @@ def test_an_untracked_field_is_refused() -> None:
         check(work, clients=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("use", "reason"),
     [

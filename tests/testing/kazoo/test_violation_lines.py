@@ -9,6 +9,8 @@ import pytest
 
 from zabcheck.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 # The line that a report must point at ends with this comment.
 MARK = "# here"
 PROGRAMS = {

@@ -58,9 +58,10 @@ def run(path, capsys):
     return run_validate(path, capsys)[2]["action"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "path",
-    [*BUNDLED, *(pytest.param(path, marks=pytest.mark.slow) for path in STORED)],
+    [*BUNDLED, *STORED],
     ids=lambda path: path.name,
 )
 def test_text_and_json_give_the_same_action(path, capsys):
@@ -68,6 +69,7 @@ def test_text_and_json_give_the_same_action(path, capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("flapping.tar.xz", "maintenance.tar.xz")
 @pytest.mark.parametrize("name", COLLECTIONS)
 def test_text_and_json_give_the_same_action_for_each_recording_of_a_collection(name, tmp_path, capsys):
     with tarfile.open(DATA / name) as archive:
@@ -78,6 +80,7 @@ def test_text_and_json_give_the_same_action_for_each_recording_of_a_collection(n
         run(path, capsys)
 
 
+@pytest.mark.slow
 def test_json_names_the_file_to_copy(capsys):
     action = run("lost-write", capsys)
     assert action["text"] == "copy that file now, before it is purged or truncated"

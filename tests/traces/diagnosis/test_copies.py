@@ -19,6 +19,8 @@ from zabcheck.cli.main import main
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.traces.ingest.bundled import ARCHIVES
 
+pytestmark = pytest.mark.slow
+
 LOST = 0x100000003
 
 
@@ -219,8 +221,8 @@ def test_locates_the_only_copy_beside_an_empty_quorum(tmp_path):
     assert list_located(validate(tmp_path)) == scan_logs(tmp_path) != set()
 
 
+@pytest.mark.long_except("ZOOKEEPER-4646")
 @needs_core
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["ZOOKEEPER-790", "ZOOKEEPER-2845", "ZOOKEEPER-4643", "ZOOKEEPER-4646"])
 def test_locates_the_lost_commit_of_a_replayed_counterexample(bug, tmp_path: Path):
     run = make_violating_run(Fault(bug, "P1s"), 0)

@@ -11,7 +11,7 @@ from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.reports.text.status import list_status_fields
 
-pytestmark = [needs_core, pytest.mark.slow]
+pytestmark = [pytest.mark.slow, needs_core]
 
 FAULTS = [
     *(Fault(f"ZOOKEEPER-{number}", "P1s") for number in (790, 2845, 4643, 4646)),
@@ -31,6 +31,7 @@ def replay(tmp_path_factory):
     return validate_replay
 
 
+@pytest.mark.long_except("ZOOKEEPER-2845 P1s", "ZOOKEEPER-2845 P2")
 @pytest.mark.parametrize("fault", FAULTS, ids=str)
 def test_ends_with_the_models_disks(fault, replay):
     run, outcome = replay(fault)

@@ -56,6 +56,7 @@ def write_empty_quorum(folder, leader):
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "after", "first", "until", "is_violation", "paths"),
     [
@@ -74,6 +75,7 @@ def test_lists_the_loss_and_its_range(name, after, first, until, is_violation, p
     assert report["lost_transactions"]["ranges"] == [[hex(first), hex(until)]]
 
 
+@pytest.mark.slow
 def test_disks_alone_show_a_loss_with_its_paths(tmp_path):
     leader = Leader()
     leader.commit(leader.create("/first"))
@@ -93,6 +95,7 @@ def test_disks_alone_show_a_loss_with_its_paths(tmp_path):
     assert (outcome.lost.ranges, outcome.lost.uncopied) == (((ONE + 1, ONE + 1), (TWO + 1, TWO + 3)), ())
 
 
+@pytest.mark.slow
 def test_a_client_shows_the_path_without_a_copy(tmp_path):
     shutil.unpack_archive(find_stored("lost-write.zip"), tmp_path)
     shutil.rmtree(tmp_path / "lost-write/s3/version-2")
@@ -100,6 +103,7 @@ def test_a_client_shows_the_path_without_a_copy(tmp_path):
     assert (outcome.lost.copies, [loss.paths for loss in outcome.losses]) == ((), [("/t",)])
 
 
+@pytest.mark.slow
 def test_the_paths_are_those_of_the_lost_history(tmp_path):
     folder = outages.save(outages.emptied(), tmp_path / "logs")
     for path, homes in (("/new", ("s1", "s2", "s3")), ("/old", ("backup/s1",))):
@@ -111,6 +115,7 @@ def test_the_paths_are_those_of_the_lost_history(tmp_path):
     assert [loss.paths for loss in validate(folder).losses] == [("/old",)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_redacted", [False, True])
 def test_a_lost_path_stays_text_or_is_redacted(is_redacted, tmp_path, capsys):
     leader = Leader()
@@ -132,6 +137,7 @@ def test_a_loss_need_not_have_a_zxid(tmp_path):
     assert (healthy.losses, loss.until, loss.still_on) == ((), 0, (1,))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "sid"),
     [(name, sid) for name, (_, size) in STORED_LOSSES.items() for sid in range(1, size + 1)],

@@ -32,6 +32,7 @@ def lost() -> Outcome:
     return validate_recording(open_recording([f"{RECORDINGS}/lost-write.zip"]))
 
 
+@pytest.mark.slow
 def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     lifecycle = lost.followed
     assert lifecycle is not None
@@ -67,6 +68,7 @@ def test_tracks_lost_write_from_commit_to_loss(lost: Outcome, golden) -> None:
     assert not any(standing.place for standing in lifecycle.moments[-1].standings)
 
 
+@pytest.mark.slow
 def test_copy_on_a_stopped_server_is_unknown_until_it_restarts(lost: Outcome) -> None:
     leader = (moment.standings[2] for moment in lost.followed.moments)
     assert list(dict.fromkeys((each.down, each.place) for each in leader if each.place)) == [
@@ -76,6 +78,7 @@ def test_copy_on_a_stopped_server_is_unknown_until_it_restarts(lost: Outcome) ->
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "proposer"), [("forced-quorum", 2), ("grown-one-at-a-time", 2)])
 def test_commit_that_only_votes_or_disks_show_is_lost_and_not_discarded(name: str, proposer: int) -> None:
     moments = validate_recording(open_recording([f"tests/data/operators/{name}.tar.gz"])).followed.moments
@@ -85,6 +88,7 @@ def test_commit_that_only_votes_or_disks_show_is_lost_and_not_discarded(name: st
     ]
 
 
+@pytest.mark.slow
 def test_earliest_finding_is_the_root_cause(lost: Outcome) -> None:
     assert [f.property for f in lost.findings][::2] == ["CommitSupport", "P1s"]
     assert lost.followed is not None
@@ -97,6 +101,7 @@ def test_diagram_without_lifecycle_shows_finding_events(lost: Outcome) -> None:
     assert set(rows) == {event.at for finding in lost.findings for event in finding.events}
 
 
+@pytest.mark.slow
 def test_conforming_recording_has_no_lifecycle() -> None:
     assert validate_recording(open_recording([f"{RECORDINGS}/discarded-write.zip"])).followed is None
 
@@ -144,6 +149,7 @@ def test_exported_events_have_unique_track_and_seq(tmp_path: Path) -> None:
         assert list(reopened.read_events(view))[1:] == list(recording.read_events(view))
 
 
+@pytest.mark.slow
 def test_detects_snapshot_that_survives_trunc() -> None:
     """ZOOKEEPER-1549, detected from one server's log."""
     story = legal()
@@ -191,6 +197,7 @@ def test_finding_about_two_servers_keeps_its_plural(tmp_path: Path) -> None:
     assert "servers 1 and 2 both send NEWLEADER for epoch 1" in [step.happening for step in lifecycle.moments]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wall", [None, 1e300, -1e18])
 def test_omits_missing_or_out_of_range_times(wall: float | None, tmp_path: Path) -> None:
     story = legal()
@@ -203,6 +210,7 @@ def test_omits_missing_or_out_of_range_times(wall: float | None, tmp_path: Path)
     assert {step.time for step in lifecycle.moments} == {""}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "status"), [("returned-write", "diverged"), ("lost-write", "data loss")])
 def test_a_lost_write_and_a_kept_proposal_differ_without_the_analysis(name, status, monkeypatch) -> None:
     monkeypatch.setattr("zabcheck.traces.diagnosis.explain.add_root_cause", lambda outcome, _: outcome)
@@ -210,6 +218,7 @@ def test_a_lost_write_and_a_kept_proposal_differ_without_the_analysis(name, stat
     assert (outcome.followed, outcome.violates("P1s"), outcome.status) == (None, True, status)
 
 
+@pytest.mark.slow
 def test_a_read_is_not_called_a_commit() -> None:
     outcome = validate_recording(open_recording([f"{RECORDINGS}/returned-write.zip"]))
     (finding,) = (finding for finding in outcome.findings if finding.property == "P1s")

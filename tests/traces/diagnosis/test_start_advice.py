@@ -47,6 +47,7 @@ def assert_withheld(document, doubt):
     assert document["status"] != "healthy"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["lagging", "backup-epoch-1", "restored"])
 def test_an_outage_that_only_probes_show_gets_the_order_of_the_plan(name, copy, capsys):
     stalls.stop(1, 2, 3)(root := copy(name))
@@ -58,6 +59,7 @@ def test_an_outage_that_only_probes_show_gets_the_order_of_the_plan(name, copy, 
     assert (action["kind"], action["peers"]) == ("start_peer", first + later)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["lagging", "full-disk", "outage-full-disk"])
 @pytest.mark.parametrize(
     ("pattern", "doubt"), [("**/zoo.cfg", "unknown voters"), ("s2/[mv]*", "missing directory")]
@@ -68,6 +70,7 @@ def test_no_server_starts_with_incomplete_input(name, pattern, doubt, copy, caps
     assert_withheld(run_validate(root, capsys, "--release", "3.8.0")[2], doubt)
 
 
+@pytest.mark.slow
 def test_a_remedy_waits_for_a_withheld_plan(copy, capsys):
     stalls.stop(1, 2, 3)(root := copy("lagging"))
     remove(root, "s2/[mv]*")
@@ -78,6 +81,7 @@ def test_a_remedy_waits_for_a_withheld_plan(copy, capsys):
     assert "Also: only where the plan starts the servers, free disk space on server 1" in text
 
 
+@pytest.mark.slow
 def test_diverged_disks_keep_their_backup_and_show_why_there_is_no_plan(copy, capsys):
     remove(root := copy("reused-epoch-purged"), "s2")
     _, text, document = run_validate(root, capsys)
@@ -86,6 +90,7 @@ def test_diverged_disks_keep_their_backup_and_show_why_there_is_no_plan(copy, ca
     assert "No plan: the recording has no data directory of server 2" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["one-wiped", "two-wiped", "restored"])
 def test_a_withheld_plan_is_inconclusive(name, copy, capsys):
     remove(root := copy(name), "**/zoo.cfg")
@@ -105,12 +110,14 @@ def set_aside_a_copy(root):
     shutil.copytree(root / "s2/data/version-2", root / "s1/data/version-2.bak")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["s1/data/version-2/*", "s2/data/version-2/log.*", set_aside_a_copy])
 def test_a_pending_reconfiguration_is_not_resumed_with_a_changed_disk(change, tmp_path, capsys):
     root = stalls.unpack("stalled-election", tmp_path, change)
     assert_withheld(run_validate(root, capsys)[2], "pending reconfiguration")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["full-disk", "full-disk-one-wiped", "full-disk-restored", "full-disk-two-wiped"]
 )
@@ -124,6 +131,7 @@ def test_the_advice_of_a_recovery_loses_nothing(name, copy):
     assert not any(list_lost(root, first) for first in combinations(advice.start_order[0], 2))
 
 
+@pytest.mark.slow
 def test_a_recovery_has_no_advice_if_the_plan_needs_a_copy(copy):
     remove(root := copy("full-disk"), "s1/version-2/snapshot.*")
     outcome = validate(root, "3.8.0")
@@ -154,6 +162,7 @@ def test_serving_servers_are_not_kept_stopped(tmp_path):
     assert validate(root).advice.kind is AdviceKind.COMPARE_SERVER_LISTS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("crash", "delay", "status"),
     [(get_killed, 5, "healthy"), (get_killed, -100, "outage"), (exit_on_error, 5, "outage")],
@@ -181,6 +190,7 @@ def edit_configs(root, old, new):
         path.write_bytes((b"# saved again\n" + path.read_bytes()).replace(old.encode(), new.encode()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ["\r", "\r\n"])
 def test_line_ends_do_not_change_the_plan(end, copy):
     steps = validate(root := copy("one-wiped")).plan.procedure.steps
@@ -188,6 +198,7 @@ def test_line_ends_do_not_change_the_plan(end, copy):
     assert validate(root).plan.procedure.steps == steps
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", [["validate"], ["check", "restart", "--from"]])
 @pytest.mark.parametrize(
     ("old", "new"), [("dataDir", "datadir"), ("server.", "SERVER."), ("server.2", "Server.2")]

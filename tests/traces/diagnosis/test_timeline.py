@@ -48,6 +48,7 @@ def build_timeline(events: list[Base], path: Path, skews: dict[str, float]) -> T
     return Timeline.from_recording(open_recording([str(path)]))
 
 
+@pytest.mark.slow
 def test_synchronized_clocks_need_no_correction(real_events: list[Base], tmp_path: Path) -> None:
     timeline = build_timeline(real_events, tmp_path / "events.jsonl", {})
     assert not any(timeline.happens_before.skews.values())
@@ -57,6 +58,7 @@ def test_synchronized_clocks_need_no_correction(real_events: list[Base], tmp_pat
     assert times == sorted(times)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_estimates_skew_and_orders_causes_first(real_events: list[Base], tmp_path: Path, seed: int) -> None:
     random = Random(seed)

@@ -11,6 +11,8 @@ from tests.traces.restart.test_search import ALL, SOME, check, list_doubts
 from zabcheck import validate
 from zabcheck.traces.ingest.recording import open_recording
 
+pytestmark = pytest.mark.slow
+
 CONFIG = format_config((1, 2, 3), extra="dataLogDir=/txn\n")
 
 
@@ -27,7 +29,11 @@ def list_disk_folders(root):
 
 @pytest.mark.parametrize(
     ("name", "doubt"),
-    [("logs-in-backup", "unread folder"), ("set-aside-all", "later copy"), ("no-myid", "missing directory")],
+    [
+        pytest.param("logs-in-backup", "unread folder", marks=pytest.mark.long),
+        pytest.param("set-aside-all", "later copy", marks=pytest.mark.long),
+        ("no-myid", "missing directory"),
+    ],
 )
 def test_no_command_advises_the_start_that_lost_writes(name, doubt, recorded):
     outcome, result = validate(recorded / name), check(recorded / name, release="3.9.5")

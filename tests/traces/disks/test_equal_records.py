@@ -10,6 +10,8 @@ from tests.traces.zookeeper_files import log, payload, record, text
 from zabcheck import validate
 from zabcheck.formats.disk import native
 
+pytestmark = pytest.mark.slow
+
 DIGEST, OTHER_DIGEST = (pack(">iq", 2, value) for value in (5, 6))
 # With the version that follows it, this data has the form of a digest.
 LIKE_A_DIGEST = pack(">ii", 2, 0)

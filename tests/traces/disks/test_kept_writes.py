@@ -73,6 +73,7 @@ def test_the_catalog_has_the_bugs():
     assert [find_bug(name).name for name in BUGS] == list(BUGS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "missing", "bug"),
     [
@@ -96,6 +97,7 @@ def test_names_the_bug(name, missing, bug, copy_without):
     assert (outcome.safety, list_named_bugs(outcome), is_suspected(outcome)) == ("unsafe", [bug], False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "missing"),
     [
@@ -112,6 +114,7 @@ def test_names_no_bug_if_the_disks_do_not_decide(name, missing, copy_without):
     assert (outcome.status, list_named_bugs(outcome)) == ("diverged", [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["trunc-after-snap", "returned-write"])
 def test_names_no_bug_if_the_log_omits_the_snapshot(name, copy_without):
     folder = copy_without(name, DISKS)
@@ -122,6 +125,7 @@ def test_names_no_bug_if_the_log_omits_the_snapshot(name, copy_without):
     assert (outcome.violates("P2"), list_named_bugs(outcome)) == (True, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("missing", [(), (DISKS,), ("*3/zookeeper.log",)], ids=str)
 def test_blames_none_of_them_for_a_truncated_commit(missing, copy_without):
     """Server 1 reloads the write from its snapshot, as in ZOOKEEPER-1549, but the TRUNC is at fault."""
@@ -130,6 +134,7 @@ def test_blames_none_of_them_for_a_truncated_commit(missing, copy_without):
     assert (outcome.status, list_named_bugs(outcome)) == ("data loss", [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "status"),
     [("background-snapshot", "inconclusive"), ("background-snapshot-restarted", "diverged")],
@@ -142,6 +147,7 @@ def test_logs_alone_only_suspect_a_fuzzy_snapshot(name, status, copy_without):
     )
 
 
+@pytest.mark.slow
 def test_equal_trees_clear_the_suspicion(copy_without):
     folder = copy_without("background-snapshot", "*3/**/version-2/*")
     shutil.copytree(folder / "zk1/data/version-2", folder / "zk3/data/version-2")
@@ -176,18 +182,21 @@ def test_the_snapshot_of_a_snap_may_be_named_after_the_start_of_an_epoch():
     assert {each.known_bug for each in story.outcome().findings if each.property == "P2"} == {IN_LOG}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["trunc-after-snap", "background-snapshot"])
 def test_the_advice_keeps_the_tree_without_the_write(name, recordings, copy_without):
     assert validate(recordings / name).advice.kind is AdviceKind.PRESERVE_DIVERGED_REPLICAS
     assert [choice.source for choice in validate(copy_without(name, LOGS)).plan.choices] == [1, 3]
 
 
+@pytest.mark.slow
 def test_the_json_report_has_the_bug_of_a_divergence(recordings, tmp_path):
     report = tmp_path / "report.json"
     assert main(["validate", str(recordings / "background-snapshot"), "--json", str(report)]) == 1
     assert json.loads(report.read_text())["replicas"]["known_bug"] == IN_EARLIER_SNAPSHOT
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "bug"), [("trunc-after-snap", IN_LOG), ("returned-write", IN_LATER_SNAPSHOT)]
 )

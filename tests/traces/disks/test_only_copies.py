@@ -10,6 +10,8 @@ from tests.traces.restart.test_search import ALL, SOME, check, list_doubts, list
 from tests.traces.rules.test_replicas import create_nodes
 from zabcheck import validate
 
+pytestmark = pytest.mark.slow
+
 
 def write_trees(folder, leader, zxid, first, others, logged):
     """Give server 1 a snapshot of the ``first`` tree."""

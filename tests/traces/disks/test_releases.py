@@ -20,6 +20,7 @@ def restart(folder, **scope):
     return zabcheck.check("restart", {"recording": folder, **scope})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "release"), [("probed", "3.6.3"), ("upgraded", "3.9.5")])
 def test_restart_searches_the_last_release(name, release, recorded):
     result = restart(recorded / name)
@@ -27,6 +28,7 @@ def test_restart_searches_the_last_release(name, release, recorded):
     assert restart(recorded / name, release="3.7.2").plan.release == "3.7.2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("year", "release"), [(2001, "3.9.5"), (2041, "3.6.3")])
 def test_the_later_of_probe_and_start_decides(year, release, recorded, tmp_path):
     for home in shutil.copytree(recorded / "upgraded", tmp_path / "r").iterdir():
@@ -36,6 +38,7 @@ def test_the_later_of_probe_and_start_decides(year, release, recorded, tmp_path)
     assert restart(tmp_path / "r").plan.release == release
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "paths"), [("3.6.4", JOBS), ("3.7.2", ()), ("3.8.0", JOBS), ("3.8.7", ()), ("3.9.6", ())]
 )
@@ -54,12 +57,14 @@ def test_a_rollback_that_omits_half_of_each_multi_has_no_plan(release, paths, re
     )
 
 
+@pytest.mark.slow
 def test_an_older_follower_does_not_have_the_same_tree(recorded):
     outcome = zabcheck.validate(recorded / "mixed")
     assert (outcome.status, outcome.replicas.agreeing_servers) == ("diverged", (2, 3))
     assert [len(each.damage.unapplied) for each in outcome.recoveries] == [10, 0, 0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "servers"), [("mixed", (1,)), ("rolled-back", (1, 2))])
 def test_no_copy_repairs_an_older_release(name, servers, recorded):
     result = restart(recorded / name)
@@ -67,6 +72,7 @@ def test_no_copy_repairs_an_older_release(name, servers, recorded):
     assert (result.plan.procedure, result.plan.choices) == (None, ())
 
 
+@pytest.mark.slow
 def test_the_newer_release_recovers_the_changes_from_the_logs(recorded):
     assert check(recorded / "mixed", release="3.9.5").verdict == "holds"
     assert check(recorded / "rolled-back", release="3.9.5").plan.procedure.source == 1
@@ -99,6 +105,7 @@ def test_an_older_snapshot_shows_what_a_rollback_has_lost_on_every_server(is_los
     assert (outcome.status == "diverged") == is_lost
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "release"), [("probed", "3.6.3"), ("upgraded", "3.9.5")])
 def test_an_event_file_names_the_last_release(name, release, recorded):
     assert next(export_recording(open_recording([str(recorded / name)]))).release == release

@@ -15,6 +15,7 @@ from zabcheck.traces.results.advice import AdviceKind
 BUGS = Path(__file__).parents[2] / "data/bugs"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "status", "counts", "incomplete"),
     [
@@ -31,6 +32,7 @@ def test_compared_trees_have_the_size_that_zookeeper_loads(name, status, counts,
     assert outcome.replicas.incomplete_servers == incomplete
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "source"), [("clickhouse-stopped", 1), ("restored", 3)])
 def test_the_plan_copies_a_complete_server(name, source, recorded):
     plan = check(recorded / name, release="3.9.5").plan
@@ -38,6 +40,7 @@ def test_the_plan_copies_a_complete_server(name, source, recorded):
     assert (procedure.source, procedure.loss.path_count) == (source, 0)
 
 
+@pytest.mark.slow
 def test_the_later_commits_of_an_incomplete_quorum_join_a_sound_snapshot(tmp_path):
     leader = Leader()
     zxids = create_nodes(leader, "/a", "/a/lost")
@@ -59,6 +62,7 @@ def test_the_later_commits_of_an_incomplete_quorum_join_a_sound_snapshot(tmp_pat
     assert (wiped.procedure, wiped.choices, wiped.doubts[0].kind) == (None, (), "damaged tree")
 
 
+@pytest.mark.slow
 def test_a_server_with_a_discarded_write_is_the_last_choice(recorded):
     plan = check(recorded / "background-snapshot", release="3.9.5").plan
     assert (plan.procedure, [choice.source for choice in plan.choices]) == (None, [1, 3])
@@ -111,9 +115,17 @@ def test_a_server_that_missed_a_delete_does_not_make_the_others_incomplete(tmp_p
     assert (result.odd_servers, result.incomplete_servers) == ((3,), (3,))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--redact",)], ids=["plain", "redacted"])
 @pytest.mark.parametrize(
-    "name", ["diverged", "background-snapshot", "no-digest", "unlinked-child.tar.gz", "unloadable-acl.tar.gz"]
+    "name",
+    [
+        "diverged",
+        "background-snapshot",
+        "no-digest",
+        pytest.param("unlinked-child.tar.gz", marks=pytest.mark.long),
+        pytest.param("unloadable-acl.tar.gz", marks=pytest.mark.long),
+    ],
 )
 def test_an_event_file_has_the_status_of_its_recording(name, options, recorded, tmp_path):
     source = (BUGS if "." in name else recorded) / name
@@ -126,6 +138,7 @@ def test_an_event_file_has_the_status_of_its_recording(name, options, recorded, 
     assert (main(["validate", str(source)]) == 0) == (expected == "healthy")
 
 
+@pytest.mark.slow
 def test_the_digests_of_an_incomplete_leader_accuse_no_follower(recorded):
     outcome = validate(recorded / "clickhouse-leading")
     assert (outcome.status, {each.servers for each in outcome.problems}) == ("diverged", {(2,)})
@@ -169,6 +182,8 @@ CHANGES = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("creates-(3,)", "creates-(2, 3)")
 @pytest.mark.parametrize("damaged", [(3,), (2, 3)], ids=str)
 @pytest.mark.parametrize("change", CHANGES)
 def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_path):
@@ -178,28 +193,33 @@ def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_p
     assert check(tmp_path, transactions=0).plan.procedure.source == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", CHANGES)
 def test_without_those_logs_both_trees_are_choices(change, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], (3,), is_logged=False)
     assert {choice.source for choice in check(tmp_path, transactions=0).plan.choices} == {1, 3}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["creates", "delete", "data"])
 def test_later_digests_do_not_hide_damage_that_all_servers_share(change, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], (1, 2, 3))
     assert validate(tmp_path).status == "diverged"
 
 
+@pytest.mark.slow
 def test_records_that_a_server_never_had_are_not_in_its_tree():
     replicas = validate(BUGS / "overwritten-snapshot.tar.gz").replicas
     assert ({each.znode_count for each in replicas.replicas}, replicas.incomplete_servers) == ({4}, ())
 
 
+@pytest.mark.slow
 def test_a_minority_with_the_last_copy_of_lost_writes_is_the_first_choice():
     plan = check(BUGS.with_name("operators") / "full-disk-then-crash.tar.gz", release="3.9.5").plan
     assert [choice.source for choice in plan.choices] == [2, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epoch", "status"), [(b"1", "diverged"), (b"2", "inconclusive")])
 def test_equal_trees_with_the_digests_of_a_replaced_leader(epoch, status, tmp_path):
     leader = Leader()

@@ -236,6 +236,7 @@ def format_records(records, *, has_times=True):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_times", [True, False])
 @pytest.mark.parametrize("name", EXCERPTS)
 def test_excerpt_gets_its_error_and_a_next_step(name, has_times, tmp_path):
@@ -359,6 +360,7 @@ def test_error_directly_before_the_end_of_a_role_is_its_cause(tmp_path):
     assert validate(tmp_path / "excerpt.log").incident.advice.kind.name == "FIX_LISTEN_ADDRESS"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("message", "expected"),
     [

@@ -92,6 +92,7 @@ def rewrite_logs(recording, target, change):
     return target
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAULTS)
 def test_names_the_injected_fault_and_no_other(name, recordings, golden):
     outcome = validate(recordings / name)
@@ -101,6 +102,7 @@ def test_names_the_injected_fault_and_no_other(name, recordings, golden):
     golden("\n".join(f"{label}: {text}" for label, text in fields if label in labels))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fraction", [0.7, 0.8, 0.9, 0.95])
 def test_truncated_archive_blames_no_data_directory(fraction, tmp_path):
     data = (DATA / "recordings/zxid-rollover.tar.gz").read_bytes()
@@ -116,12 +118,14 @@ def test_archive_that_ends_before_its_configuration_is_called_truncated(tmp_path
         validate(tmp_path / "cut.tar.gz")
 
 
+@pytest.mark.slow
 def test_healthy_maintenance_has_no_cause_but_stopped_servers(recordings):
     folders = sorted({log.parents[1] for log in (recordings.parent / "maintenance").rglob("*.log")})
     causes = [cause for folder in folders for item in validate(folder).disruptions for cause in item.causes]
     assert {cause.kind.value for cause in causes} == {"server stopped"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["after-frozen-leader", "one-way-partition", "leader-partitioned", "after-proxy"]
 )
@@ -133,6 +137,7 @@ def test_time_zones_do_not_change_the_cause(name, recordings, tmp_path):
     assert list_faults(validate(rewrite_logs(recordings / name, tmp_path / name, shift))) == FAULTS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["sidecar", "after-proxy", "two-of-five-killed"])
 def test_logback_gives_the_same_cause(name, recordings, tmp_path):
     def convert(_, text):
@@ -144,6 +149,7 @@ def test_logback_gives_the_same_cause(name, recordings, tmp_path):
     assert all(error.reason != "null" for item in outcome.disruptions for error in item.errors)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["after-one-way-partition", "sidecar", "init-limit", "untrusted-certificate"]
 )
@@ -157,7 +163,8 @@ def test_lost_notifications_add_no_cause(name, recordings, tmp_path):
     assert list_faults(validate(rewrite_logs(recordings / name, tmp_path / name, drop))) == FAULTS[name]
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=pytest.mark.slow) for name in ENSEMBLES])
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ENSEMBLES)
 def test_event_file_and_redaction_keep_the_cause(name, recordings, tmp_path, capsys):
     (tmp_path / "events.jsonl").write_bytes(
         jsonl.lines(open_recording([str(recordings / name)]).export_events())
@@ -178,11 +185,13 @@ def test_log_of_the_absent_server_alone_does_not_blame_the_network(recordings):
     )
 
 
+@pytest.mark.slow
 def test_servers_that_refuse_connections_may_still_serve(recordings):
     incident = validate(recordings / "one-server-rejected").incident
     assert (incident.is_outage, incident.out) == (False, (3,))
 
 
+@pytest.mark.slow
 def test_log_of_the_leader_shows_a_running_server_that_cannot_join(recordings, tmp_path):
     def cut_last_attempt(_, text):
         return re.sub(r"(?m)^\S+ 05:41:17,[5-9](?s:.*)", "", text)
@@ -193,10 +202,12 @@ def test_log_of_the_leader_shows_a_running_server_that_cannot_join(recordings, t
     assert "server stopped" not in {fault[1] for fault in list_faults(outcome)}
 
 
+@pytest.mark.slow
 def test_log_of_the_leader_alone_shows_the_slow_snapshot(recordings):
     assert list_faults(validate(recordings / "init-limit" / "s3"))[-1][1:3] == ("init limit", (1,))
 
 
+@pytest.mark.slow
 def test_json_has_the_interval_its_errors_and_the_action(recordings, capsys):
     assert main(["validate", str(recordings / "one-way-partition"), "--json", "-"]) == 4
     document = json.loads(capsys.readouterr().out)
@@ -212,6 +223,7 @@ def test_json_has_the_interval_its_errors_and_the_action(recordings, capsys):
     assert (document["action"]["ports"], document["action"]["changes_server"]) == ([21388, 21888], False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["after-blocked-ports", "own-name-unresolved", "two-of-five-killed"])
 def test_no_failed_connection_is_dropped(name, recordings):
     incident = validate(recordings / name).incident
@@ -226,6 +238,7 @@ def test_no_failed_connection_is_dropped(name, recordings):
     assert logged <= {(error.server, error.to, error.reason) for error in errors}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -243,6 +256,7 @@ def test_no_election_is_advised_if_the_stranded_server_may_have_more(old, new, r
     assert advice.kind.name in ("KEEP_SERVER_WITH_NEWER_EPOCH", "COPY_DATA_DIRECTORIES")
 
 
+@pytest.mark.slow
 def test_shared_id_is_a_cause(recordings, tmp_path):
     folder = rewrite_logs(
         recordings / "sidecar", tmp_path / "logs", lambda _, text: re.sub(r"myid([=:])2", r"myid\g<1>1", text)

@@ -11,6 +11,8 @@ from zabcheck import validate
 from zabcheck.reports.text.advice import format_advice
 from zabcheck.traces.results.advice import AdviceKind
 
+pytestmark = pytest.mark.slow
+
 READ_TIMEOUT = "no packet received within the read timeout"
 NO_QUORUM = "initLimit exceeded or quorum lost"
 RESET = "java.net.SocketException: Connection reset"

@@ -55,6 +55,7 @@ def list_unavailable(logs, tmp_path):
     return outcome.incident.out
 
 
+@pytest.mark.slow
 def test_follower_with_a_full_disk_is_unavailable():
     outcome = validate(ARCHIVE)
     incident = outcome.incident
@@ -63,7 +64,7 @@ def test_follower_with_a_full_disk_is_unavailable():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stride", [91, 13])
+@pytest.mark.parametrize("stride", [91, pytest.param(13, marks=pytest.mark.long)])
 def test_recording_may_end_at_any_line_of_the_loop(stride, tmp_path):
     with tarfile.open(ARCHIVE) as archive:
         archive.extractall(tmp_path, [each for each in archive if "version-2" not in each.name])
@@ -75,6 +76,7 @@ def test_recording_may_end_at_any_line_of_the_loop(stride, tmp_path):
         assert validate(tmp_path).incident.out == (1,), end
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", ["FOLLOWING", "OBSERVING"])
 @pytest.mark.parametrize(
     ("crash", "times"), [(lose_log_thread, 3), (exit_on_error, 3), (run_out_of_memory, 3), (get_killed, 5)]
@@ -95,6 +97,7 @@ def test_server_is_unavailable_while_it_restarts(dropped, tmp_path):
     assert list_unavailable(logs, tmp_path) == (1,)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("witness", [1, 3], ids=["own log", "leader's log"])
 @pytest.mark.parametrize(("uptime", "out"), [(35, (1,)), (45, ())])
 def test_loop_is_over_when_the_next_crash_is_overdue(witness, uptime, out, tmp_path):
@@ -105,6 +108,7 @@ def test_loop_is_over_when_the_next_crash_is_overdue(witness, uptime, out, tmp_p
     assert list_unavailable(logs, tmp_path) == out
 
 
+@pytest.mark.slow
 def test_rare_crashes_are_no_loop(tmp_path):
     logs = serving()
     restart(logs[1], exit_on_error, 4, uptime=86_400)
@@ -121,6 +125,7 @@ def test_server_that_failed_to_start_is_available_once_it_serves(tmp_path):
     assert list_unavailable(logs, tmp_path) == ()
 
 
+@pytest.mark.slow
 def test_rolling_restarts_are_no_loop(tmp_path):
     logs = serving()
     logs[2].second = 15
@@ -129,6 +134,7 @@ def test_rolling_restarts_are_no_loop(tmp_path):
     assert list_unavailable(logs, tmp_path) == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "crashes",
     [
@@ -145,6 +151,7 @@ def test_crashes_of_different_kinds_add_up(crashes, tmp_path):
     assert list_unavailable(logs, tmp_path) == (1,)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("times", "out"), [(1, (1,)), (10, (1, 2))])
 def test_restarts_of_a_peer_do_not_hide_a_loop(times, out, tmp_path):
     logs = serving()
@@ -154,6 +161,7 @@ def test_restarts_of_a_peer_do_not_hide_a_loop(times, out, tmp_path):
     assert list_unavailable(logs, tmp_path) == out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("uptime", [300, 540])
 def test_restarts_minutes_apart_are_maintenance(uptime, tmp_path):
     logs = serving()
@@ -161,6 +169,7 @@ def test_restarts_minutes_apart_are_maintenance(uptime, tmp_path):
     assert list_unavailable(logs, tmp_path) == ()
 
 
+@pytest.mark.slow
 def test_ten_minutes_of_service_end_any_loop(tmp_path):
     logs = serving()
     restart(logs[1], exit_on_error, 4, uptime=500)
@@ -170,6 +179,7 @@ def test_ten_minutes_of_service_end_any_loop(tmp_path):
     assert list_unavailable(logs, tmp_path) == ()
 
 
+@pytest.mark.slow
 def test_silent_loop_is_not_described_as_a_fatal_error(tmp_path):
     logs = serving()
     restart(logs[1], get_killed, 5)
@@ -183,6 +193,7 @@ def test_silent_loop_is_not_described_as_a_fatal_error(tmp_path):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("was_serving", "out"), [(True, (1,)), (False, ())])
 def test_errors_while_joining_end_when_the_server_joins(was_serving, out, tmp_path):
     logs = serving()
@@ -196,6 +207,7 @@ def test_errors_while_joining_end_when_the_server_joins(was_serving, out, tmp_pa
     assert list_unavailable(logs, tmp_path) == out
 
 
+@pytest.mark.slow
 def test_proposal_of_an_earlier_diff_is_no_sign_of_service(tmp_path):
     logs = serving()
     log = logs[1]
@@ -208,6 +220,7 @@ def test_proposal_of_an_earlier_diff_is_no_sign_of_service(tmp_path):
     assert list_unavailable(logs, tmp_path) == (1,)
 
 
+@pytest.mark.slow
 def test_link_that_has_healed_is_no_loop(tmp_path):
     logs = serving()
     for _ in range(8):
@@ -220,6 +233,7 @@ def test_link_that_has_healed_is_no_loop(tmp_path):
     assert list_unavailable(logs, tmp_path) == ()
 
 
+@pytest.mark.slow
 def test_leader_that_is_elected_after_each_crash_is_unavailable(tmp_path):
     logs = serving()
     for epoch in range(2, 6):

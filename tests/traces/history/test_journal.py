@@ -2,6 +2,8 @@
 
 import math
 
+import pytest
+
 from zabcheck.traces.event import Unreached, VoteTimeout
 from zabcheck.traces.history.journal import MAX_KEYS, MAX_RUNS, ContactKey, ContactKind, Journal
 from zabcheck.traces.history.server import ServerHistory
@@ -27,6 +29,7 @@ def test_counts_only_the_errors_of_an_interval():
     assert journal.count_errors(12, 49) == {}
 
 
+@pytest.mark.slow
 def test_horizon_marks_the_dropped_contacts():
     times = [10.0 * number for number in range(1, 3 * MAX_RUNS)]
     journal = record(VoteTimeout(200, track="log", seq=0, wall=time) for time in times)

@@ -7,6 +7,8 @@ from tests.traces.diagnosis.test_advice import run_validate
 from tests.traces.incidents.test_reconfig_stalls import DISKS, edit_logs, unpack
 from zabcheck import validate
 
+pytestmark = pytest.mark.slow
+
 BUG = "overwritten-snapshot"
 OLD, SNAP, EPOCH_START = 0x100000002, 0x100000009, 0x200000000
 NO_WRITE = edit_logs(r".*28:28,884 .*Snapshotting.*\n", "", "3")

@@ -19,6 +19,8 @@ from zabcheck.traces.ingest.bundled import ARCHIVES
 from zabcheck.traces.results.incident import EvidenceSource
 from zabcheck.traces.results.status import Status
 
+pytestmark = pytest.mark.slow
+
 DATA = Path(__file__).parents[2] / "data"
 # Every recorded outage in which a log ends in an election. A test below checks that none is missing.
 OUTAGES = (
@@ -56,7 +58,16 @@ def recordings(tmp_path_factory):
     return root
 
 
-@pytest.mark.slow
+@pytest.mark.long_except(
+    "disk-full-looping",
+    "own-name-unresolved",
+    "sidecar",
+    "firewall",
+    "no-quorum",
+    "promised-epoch",
+    "unresolved",
+    "leader-changes-wiped-before",
+)
 @pytest.mark.parametrize("name", OUTAGES)
 def test_distorted_outage_is_never_healthy(name, recordings):
     trials = 6 if name == "init-limit" else 3  # `distort` skips its first three trials
@@ -65,7 +76,7 @@ def test_distorted_outage_is_never_healthy(name, recordings):
     assert [trial for trial, status in statuses.items() if status is Status.HEALTHY] == []
 
 
-@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("stride", [12, 1], ids=["small", "large"])
 def test_no_other_recording_is_an_outage_that_ends_in_an_election(recordings, stride):
     others = sorted(path for path in recordings.iterdir() if path.is_dir() and path.name not in OUTAGES)

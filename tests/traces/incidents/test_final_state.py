@@ -75,12 +75,14 @@ def fail_over() -> Logs:
     return logs
 
 
+@pytest.mark.slow
 def test_warnings_alone_leave_the_leader_unknown(tmp_path: Path) -> None:
     outcome = validate(save(keep_warnings(fail_over()), tmp_path / "logs"))
     assert outcome.status is Status.INCONCLUSIVE
     assert list_problems(outcome) == [(ProblemKind.LEADER_UNKNOWN, ())]
 
 
+@pytest.mark.slow
 def test_killed_leader_does_not_vouch_for_followers_that_lost_it(tmp_path: Path) -> None:
     logs = fail_over()
     keep_warnings({sid: logs[sid] for sid in (1, 2)})
@@ -88,6 +90,7 @@ def test_killed_leader_does_not_vouch_for_followers_that_lost_it(tmp_path: Path)
     assert list_problems(outcome) == [(ProblemKind.UNACCOUNTED_SERVER, (1, 2))]
 
 
+@pytest.mark.slow
 def test_warnings_show_a_stopped_quorum(tmp_path: Path) -> None:
     logs = serving(0x100000001)
     logs[3].say("ServerCnxnFactory", "maxCnxns is not configured")
@@ -110,6 +113,7 @@ def test_fatal_error_among_warnings_counts_only_at_the_end(
     assert validate(save(keep_warnings({1: log}), tmp_path / "logs")).status is status
 
 
+@pytest.mark.slow
 def test_sampled_logs_show_no_outage(tmp_path: Path) -> None:
     logs = fail_over()
     for sid in (1, 2):
@@ -150,6 +154,7 @@ def test_follower_names_a_leader_whose_log_is_missing(tmp_path: Path) -> None:
     assert (incident.leader, incident.followers, incident.absent, incident.unaccounted) == (2, (1,), (3,), ())
 
 
+@pytest.mark.slow
 def test_leader_serves_under_its_own_server_list(tmp_path: Path) -> None:
     """Halfway through growing to four servers, those with the new list cannot form a quorum."""
     logs = serving() | {4: ServerLog(4)}
@@ -163,6 +168,7 @@ def test_leader_serves_under_its_own_server_list(tmp_path: Path) -> None:
     assert (incident.leader, incident.is_outage, incident.out) == (3, False, (1, 4))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("timeouts", "status"), [(1, Status.HEALTHY), (3, Status.OUTAGE)])
 def test_timeouts_without_a_running_quorum_are_an_outage(
     timeouts: int, status: Status, tmp_path: Path
@@ -177,6 +183,7 @@ def test_timeouts_without_a_running_quorum_are_an_outage(
     assert validate(save(logs, tmp_path / "logs")).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logger", "message", "exception"),
     [
@@ -200,6 +207,7 @@ def test_fatal_exit_is_an_outage_until_the_server_rejoins(
     assert validate(save(logs, tmp_path / "logs")).incident.out == (() if restarts else (1,))
 
 
+@pytest.mark.slow
 def test_full_disk_fails_the_first_attempt_to_join(tmp_path: Path) -> None:
     logs = serving()
     logs[1].start()
@@ -221,6 +229,7 @@ def form_two_ensembles(*, is_concurrent: bool) -> Logs:
     return logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_concurrent", [False, True])
 def test_split_brain_needs_concurrent_leaders(*, is_concurrent: bool, tmp_path: Path) -> None:
     folder = save(form_two_ensembles(is_concurrent=is_concurrent), tmp_path / "logs")
@@ -231,6 +240,7 @@ def test_split_brain_needs_concurrent_leaders(*, is_concurrent: bool, tmp_path: 
     assert outcome.status is (Status.VIOLATION if is_concurrent else Status.INCONCLUSIVE)
 
 
+@pytest.mark.slow
 def test_leader_of_a_superseded_configuration_suggests_a_known_bug(tmp_path: Path) -> None:
     logs = {sid: ServerLog(sid, second=60 if sid < 3 else 0) for sid in (1, 2, 3, 4)}
     for log in logs.values():
@@ -249,6 +259,7 @@ def test_leader_of_a_superseded_configuration_suggests_a_known_bug(tmp_path: Pat
     )
 
 
+@pytest.mark.slow
 def test_names_a_standalone_server_beside_the_ensemble(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -270,6 +281,7 @@ def start_empty_quorum() -> Logs:
     return logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("zxid", "holders"), [(0x300000018, (1,)), (0x100000018, None), (0, None)])
 def test_server_ahead_of_its_leader_has_the_only_copy(
     zxid: int, holders: tuple[int] | None, tmp_path: Path
@@ -285,6 +297,7 @@ def test_server_ahead_of_its_leader_has_the_only_copy(
     assert (outcome.status is Status.DATA_LOSS) == bool(holders)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_disk", [False, True])
 def test_epoch_before_a_gap_in_the_leaders_log_is_not_its_current_one(
     tmp_path: Path, *, has_disk: bool
@@ -325,6 +338,7 @@ def reject_empty_quorum() -> Logs:
     return logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("peer_zxid", "lost"), [(0x100000003, 0x100000003), (0x100000000, None), (0, None)])
 def test_returning_history_displaces_the_transactions_of_an_empty_quorum(
     peer_zxid: int, lost: int | None, tmp_path: Path
@@ -349,6 +363,7 @@ def test_returning_history_displaces_the_transactions_of_an_empty_quorum(
     assert outcome.status is (Status.DATA_LOSS if lost else Status.HEALTHY)
 
 
+@pytest.mark.slow
 def test_two_histories_with_an_unknown_survivor_are_inconclusive(tmp_path: Path) -> None:
     logs = reject_empty_quorum()
     for sid in (2, 3):
@@ -432,6 +447,7 @@ def test_stalled_election_is_not_a_shutdown(seconds: int, status: Status, tmp_pa
     assert validate(save(logs, tmp_path / "logs")).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("empty", "expected"), [((3,), []), ((2, 3), [(ProblemKind.UNACCOUNTED_SERVER, (2, 3))])]
 )

@@ -34,6 +34,7 @@ def test_outage_is_not_a_violation(name: str, tmp_path: Path) -> None:
     assert (outcome.verdict, outcome.findings) == ("conforms", ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["healthy", "stopped", "emptied"])
 def test_release_3_4_logs_yield_no_findings(name: str, tmp_path: Path) -> None:
     """Release 3.4 logs neither NEWLEADER nor UPTODATE."""
@@ -55,6 +56,7 @@ def test_release_3_4_follower_that_served_completed_its_synchronization(tmp_path
     assert AnomalyKind.SYNC_NOT_COMPLETED not in kinds
 
 
+@pytest.mark.slow
 def test_wiped_follower_causes_no_data_loss(tmp_path: Path) -> None:
     folder = write("emptied", tmp_path)
     for sid in (2, 3):
@@ -151,6 +153,7 @@ def test_partitioned_follower_is_not_an_outage(tmp_path: Path) -> None:
     assert (incident.is_outage, incident.leader, incident.out) == (False, 3, (1,))
 
 
+@pytest.mark.slow
 def test_names_server_that_still_has_lost_data(tmp_path: Path) -> None:
     """The other two servers were wiped and formed an ensemble that server 3 cannot join."""
     last = 0x100000001
@@ -247,6 +250,7 @@ def test_diagnoses_differing_server_lists(tmp_path: Path, golden) -> None:
     golden(diagnose(validate(folder)))
 
 
+@pytest.mark.slow
 def test_summary_of_five_servers_fits_ten_lines(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -308,6 +312,7 @@ def test_distinguishes_lost_follower_from_shutdown(
     golden(diagnose(outcome))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("epoch", "verdict"), [(1, "inconclusive"), (2, "violates")])
 def test_early_disk_copies_make_loss_inconclusive(epoch: int, verdict: str, tmp_path: Path) -> None:
     """The epoch on disk distinguishes a copy made before the last election from a disk that lost data."""

@@ -23,6 +23,7 @@ def refuse(log, seen, last, *seconds):
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("redact", [(), ("--redact",)])
 def test_client_of_a_later_epoch_shows_a_probable_loss(tmp_path, capsys, redact):
     logs = serving()
@@ -35,6 +36,7 @@ def test_client_of_a_later_epoch_shows_a_probable_loss(tmp_path, capsys, redact)
     assert validate(folder).incident.advice.kind is AdviceKind.PRESERVE_ALL_VOLUMES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sid", "seen", "last", "seconds", "supplied", "status"),
     [
@@ -64,6 +66,7 @@ def test_quorum_that_keeps_refusing_one_zxid_lacks_it(tmp_path, seconds, status)
     assert validate(save(logs, tmp_path / "r")).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("supplied", [(1, 2, 3), (1, 3), (1,)])
 def test_follower_whose_zxid_is_of_the_previous_epoch_only_lags(tmp_path, supplied):
     logs = fail_over()
@@ -71,6 +74,7 @@ def test_follower_whose_zxid_is_of_the_previous_epoch_only_lags(tmp_path, suppli
     assert not validate(save({sid: logs[sid] for sid in supplied}, tmp_path / "r")).has_lost
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("skew", [-3600, -300, -40, 0, 40])
 def test_deposed_leader_only_lags(tmp_path, skew):
     logs = fail_over()
@@ -81,6 +85,7 @@ def test_deposed_leader_only_lags(tmp_path, skew):
     assert validate(save(logs, tmp_path / "r")).status is Status.HEALTHY
 
 
+@pytest.mark.slow
 def test_follower_that_rejoined_after_the_end_of_the_leaders_log_only_lags(tmp_path):
     logs = serving(0x100000001)
     lose_leader(logs[1], 60)
@@ -90,6 +95,7 @@ def test_follower_that_rejoined_after_the_end_of_the_leaders_log_only_lags(tmp_p
     assert not validate(save(logs, tmp_path / "r")).has_lost
 
 
+@pytest.mark.slow
 def test_loss_remains_when_the_new_history_reaches_the_epoch_of_the_client(tmp_path):
     logs = serving()
     refuse(logs[3], 0x2000000CA, 0x100000000, 5)
@@ -100,6 +106,7 @@ def test_loss_remains_when_the_new_history_reaches_the_epoch_of_the_client(tmp_p
     assert validate(save(logs, tmp_path / "r")).incident.loss.until == 0x2000000CA
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("logger", "message", "is_gap"),
     [

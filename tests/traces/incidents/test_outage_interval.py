@@ -82,6 +82,7 @@ def validate_events(members, logs):
     return validator.build_outcome()
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(st.lists(STEPS, max_size=8))
 @example([({1, 2, 3}, "clear log", 0), ({1, 2}, "refuse", 600)])
@@ -90,6 +91,7 @@ def test_outage_in_generated_logs_has_an_ongoing_interval(steps):
     check_agreement(validate_steps(steps))
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(st.sampled_from(RECORDINGS), st.data())
 def test_outage_in_cut_logs_has_an_ongoing_interval(name, data):
@@ -99,6 +101,7 @@ def test_outage_in_cut_logs_has_an_ongoing_interval(name, data):
     check_agreement(validate_events(members, [log[data.draw(st.integers(0, len(log))) :] for log in cuts]))
 
 
+@pytest.mark.slow
 def test_out_of_memory_is_ongoing_from_the_error():
     outcome = validate_steps([({1, 2, 3}, "exhaust heap", 599)])
     (interval,) = outcome.timeline.interruptions
@@ -106,6 +109,7 @@ def test_out_of_memory_is_ongoing_from_the_error():
     assert format_log_time(interval.start) == outcome.incident.since == "2026-03-01 04:10:00"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("sids", [(1, 2, 3), (1, 2)])
 def test_refused_connection_dates_the_failure_of_a_silent_leader(sids):
     """Leader 3 is killed at 16:04:36. Server 2 notices that only at 16:05:04, when its read times out."""

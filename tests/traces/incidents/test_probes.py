@@ -38,6 +38,7 @@ def write(folder, logs, probes, second=None, hours=0):
     return folder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_logs", [True, False])
 @pytest.mark.parametrize("output", [REFUSED, TIMED_OUT, NOT_RUNNING])
 @pytest.mark.parametrize("second", [None, 100])
@@ -69,6 +70,7 @@ def test_probes_without_output_may_hide_a_frozen_ensemble(tmp_path, probes, seco
     assert validate(write(tmp_path, serving(), probes, second)).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probes", "status", "tolerated"),
     [
@@ -87,6 +89,7 @@ def test_status_depends_on_the_servers_that_remain(tmp_path, has_logs, probes, s
     assert (outcome.status, outcome.incident.tolerated_failures) == (status, tolerated)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("probes", "second", "expected"),
     [
@@ -106,11 +109,13 @@ def test_headline_dates_the_last_sign_of_service(tmp_path, probes, second, expec
     assert format_status_line(outcome) == f"healthy: server 3 is the leader {expected}"
 
 
+@pytest.mark.slow
 def test_headline_does_not_extend_a_leader_past_a_shutdown(tmp_path):
     expected = "healthy: server 3 was the leader until 2026-03-01 04:01:00 (shutdown assumed)"
     assert format_status_line(validate(write(tmp_path, stopped(), {}))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("second", "missing"), [(10, (1,)), (59, ())])
 def test_server_that_is_stopped_first_in_a_shutdown_is_not_missing(tmp_path, second, missing):
     logs = serving()
@@ -133,6 +138,7 @@ def restart_all():
     return logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hours", [0, -8, 9])
 @pytest.mark.parametrize("output", [REFUSED, NOT_SERVING])
 @pytest.mark.parametrize(("second", "status"), [(300, Status.HEALTHY), (700, Status.OUTAGE)])
@@ -143,6 +149,7 @@ def test_later_service_refutes_a_failed_probe(tmp_path, hours, output, second, s
     assert {report.is_superseded for report in outcome.server_reports.reports} == {status is Status.HEALTHY}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("zone", ["-0800", "+0900"])
 @pytest.mark.parametrize(("time", "status"), [("04:05:00", Status.HEALTHY), ("04:15:00", Status.OUTAGE)])
 def test_logs_in_the_local_time_of_the_probe(tmp_path, zone, time, status):
@@ -171,6 +178,7 @@ def test_leader_that_accepts_a_server_later_refutes_its_failed_probe(tmp_path, s
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("second", "status"), [(30, Status.OUTAGE), (100, Status.HEALTHY)])
 def test_older_successful_probes_do_not_hide_an_outage(tmp_path, second, status):
     logs = serving()
@@ -187,6 +195,7 @@ def test_probe_of_unknown_order_does_not_outweigh_an_election(tmp_path, second, 
     assert validate(write(tmp_path, logs, SERVING, second)).status is Status.OUTAGE
 
 
+@pytest.mark.slow
 def test_undated_probes_of_an_ended_epoch_do_not_hide_an_outage(tmp_path):
     logs = serving()
     logs[3].second = 60
@@ -196,6 +205,7 @@ def test_undated_probes_of_an_ended_epoch_do_not_hide_an_outage(tmp_path):
     assert validate(write(tmp_path, logs, SERVING)).incident.is_outage
 
 
+@pytest.mark.slow
 def test_older_probe_of_a_former_leader_is_no_split_brain(tmp_path):
     folder = write(tmp_path, fail_over(), {3: LEADER}, 30)
     (folder / "s2/srvr.txt").write_text(format_srvr("leader", 2 << 32))
@@ -214,6 +224,7 @@ def test_two_leaders_are_a_split_brain_only_in_one_round_of_probes(tmp_path, tim
     assert validate(folder).status is status
 
 
+@pytest.mark.slow
 def test_following_outlives_undated_probes(tmp_path):
     folder = write(tmp_path, serving(), dict.fromkeys((1, 2, 3), REFUSED))
     validator = LiveValidator(open_recording([str(folder)]))
@@ -232,6 +243,7 @@ def test_probes_complete_logs_without_info_lines(tmp_path):
     assert (outcome.status, outcome.incident.missing_voters) == (Status.HEALTHY, (3,))
 
 
+@pytest.mark.slow
 def test_server_that_was_stopped_during_an_earlier_outage_is_only_missing(tmp_path):
     logs = serving()
     lose_leader(logs[1], 60)
@@ -257,6 +269,7 @@ def test_standalone_server_that_is_down_is_an_outage(tmp_path):
     assert (outcome.status, outcome.incident.leader) == (Status.OUTAGE, None)
 
 
+@pytest.mark.slow
 def test_stopped_minority_is_reported_in_text_and_json(tmp_path, capsys):
     folder = write(tmp_path, fail_over(), {3: REFUSED}, 100)
     assert main(["validate", str(folder), "--json", str(tmp_path / "r.json")]) == 0
@@ -284,6 +297,7 @@ def test_tolerance_is_unknown_from_one_follower(tmp_path):
     assert validate(write(tmp_path, {1: serving()[1]}, {})).incident.tolerated_failures is None
 
 
+@pytest.mark.slow
 def test_tolerance_of_hierarchical_quorums_equals_exhaustive_search():
     draw = random.Random(1)
     for _ in range(300):

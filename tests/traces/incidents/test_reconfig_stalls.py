@@ -9,6 +9,8 @@ import pytest
 from tests.traces.diagnosis.test_advice import run_validate
 from tests.traces.restart.test_search import check, list_doubts
 
+pytestmark = pytest.mark.slow
+
 BUGS = Path(__file__).parents[2] / "data/bugs"
 DISKS, CONFIGS = "s*/data/version-2/*", "s*/zoo.cfg*"
 LOGS = "s*/zookeeper.log"

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
     Logs = dict[int, ServerLog]
 
+pytestmark = pytest.mark.slow
+
 ABNORMAL_EXIT = "Unexpected exception, exiting abnormally"
 FIRST = 0x100000001
 

@@ -107,6 +107,7 @@ def reelect(logs: dict[int, ServerLog], leader: int, epoch: int, start: float, e
 # Real logs
 
 
+@pytest.mark.slow
 def test_reports_each_interruption_of_a_recovered_ensemble(flapping: Path) -> None:
     outcome = validate(flapping)
     timeline = get_timeline(outcome)
@@ -133,6 +134,7 @@ def test_reports_each_interruption_of_a_recovered_ensemble(flapping: Path) -> No
     assert sum(line.startswith("Downtime") for line in list_lines(outcome, verbose=True)) == 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("offsets", [(8 * 3600, -16200), (3600, 3600), (45, -170)])
 def test_aligns_time_zones_and_skew(flapping: Path, offsets: tuple[int, int]) -> None:
     before = validate(flapping)
@@ -145,6 +147,7 @@ def test_aligns_time_zones_and_skew(flapping: Path, offsets: tuple[int, int]) ->
     assert after.incident == before.incident
 
 
+@pytest.mark.slow
 def test_finds_elections_in_a_single_log(flapping: Path) -> None:
     for sid in (2, 3):
         (flapping / f"zk{sid}" / "zookeeper.log").unlink()
@@ -153,6 +156,7 @@ def test_finds_elections_in_a_single_log(flapping: Path) -> None:
     assert {interval.precision for interval in intervals} == {"about"}
 
 
+@pytest.mark.slow
 def test_claims_no_interval_from_warn_level_logs(flapping: Path) -> None:
     for log in flapping.glob("*/zookeeper.log"):
         log.write_text(re.sub(r"(?m)^.* - INFO .*\n", "", log.read_text()))
@@ -161,11 +165,13 @@ def test_claims_no_interval_from_warn_level_logs(flapping: Path) -> None:
     assert "6 slow fsyncs" in list_lines(outcome)[0]
 
 
+@pytest.mark.slow
 def test_event_file_gives_the_same_timeline(flapping: Path, tmp_path: Path) -> None:
     (tmp_path / "events.jsonl").write_bytes(jsonl.lines(open_recording([str(flapping)]).export_events()))
     assert validate(tmp_path / "events.jsonl").timeline == validate(flapping).timeline
 
 
+@pytest.mark.slow
 def test_draws_intervals_in_the_html_report(flapping: Path) -> None:
     outcome = validate(flapping)
     svg = render_timeline_svg(outcome.timeline)
@@ -201,6 +207,7 @@ def test_follower_restart_is_no_interruption(tmp_path: Path) -> None:
     assert get_timeline(validate_logs(logs, tmp_path)).interruptions == ()
 
 
+@pytest.mark.slow
 def test_measures_interval_after_leader_crash(tmp_path: Path) -> None:
     logs = serving()
     reelect({1: logs[1], 2: logs[2]}, leader=2, epoch=2, start=100, end=290)
@@ -209,6 +216,7 @@ def test_measures_interval_after_leader_crash(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_summary_omits_intervals_too_short_to_print(flapping: Path) -> None:
     outcome = validate(flapping)
     timeline = get_timeline(outcome)
@@ -224,6 +232,7 @@ def test_summary_omits_intervals_too_short_to_print(flapping: Path) -> None:
     assert line.startswith("Downtime: no leader for an unknown time ")
 
 
+@pytest.mark.slow
 def test_crash_of_all_servers_gives_a_lower_bound(tmp_path: Path) -> None:
     logs = serving()
     for log in logs.values():
@@ -254,6 +263,7 @@ def test_outage_is_an_ongoing_interval_and_shutdown_is_none(tmp_path: Path) -> N
     assert get_timeline(validate_logs(logs, tmp_path)).interruptions == ()
 
 
+@pytest.mark.slow
 def test_labels_clocks_that_cannot_be_aligned(tmp_path: Path) -> None:
     validate_logs(firewall(), tmp_path)
     shift_clock(tmp_path / "s2" / "zookeeper.log", 5 * 3600)
@@ -306,6 +316,7 @@ def test_counts_out_of_memory_once(tmp_path: Path) -> None:
     assert [(total.symptom, total.count) for total in symptoms] == [("out of memory", 1)]
 
 
+@pytest.mark.slow
 def test_redacts_and_escapes_quoted_errors(tmp_path: Path) -> None:
     logs = serving()
     log_error(logs[1], "User 'secret' sent <script>secret</script>")
@@ -332,6 +343,7 @@ def test_bounds_warnings_but_counts_all() -> None:
     assert history.is_truncated
 
 
+@pytest.mark.slow
 def test_keeps_the_latest_intervals(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reducer, "MAX_PERIODS", 12)
     logs = serving()
@@ -349,6 +361,7 @@ def test_keeps_the_latest_intervals(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 # Logged digest mismatches
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sync", "first_proposal", "later", "status"),
     [

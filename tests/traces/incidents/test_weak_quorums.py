@@ -49,6 +49,7 @@ def test_absent_server_must_be_copied_before_it_starts(tmp_path):
     assert {item.advice for item in outcome.disruptions if item.is_ongoing} <= {outcome.incident.advice}
 
 
+@pytest.mark.slow
 def test_quorum_of_intact_disks_is_trusted(tmp_path):
     logs = elect_without_old_leader(is_wiped=False)
     assert validate(save({sid: logs[sid] for sid in (1, 2)}, tmp_path / "r")).status is Status.HEALTHY
@@ -61,6 +62,7 @@ def test_rejoining_server_shows_whether_it_had_more(zxid, status, tmp_path):
     assert validate(save({sid: logs[sid] for sid in (1, 2)}, tmp_path / "r")).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [1, 4])
 def test_data_directory_shows_whether_it_has_more(count, tmp_path):
     logs = elect_without_old_leader(is_wiped=True)
@@ -71,6 +73,7 @@ def test_data_directory_shows_whether_it_has_more(count, tmp_path):
     assert (loss and (loss.until, loss.still_on)) == (None if count == 1 else (FIRST + 3, (3,)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sync", "is_lost"),
     [("a diff from the leader 0x0", True), ("a snapshot from leader 0x200000000", False)],

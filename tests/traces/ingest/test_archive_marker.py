@@ -34,13 +34,14 @@ def validate(capsys, *arguments):
     return json.loads(capsys.readouterr().out) | {"seconds": 0, "exit code": status}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [
         ("recording",),
         ("recording.tar.gz",),
         ("recording.tar.gz", "--redact"),
-        pytest.param(("recording", *FOLLOW), marks=pytest.mark.slow),
+        ("recording", *FOLLOW),
     ],
     ids=" ".join,
 )
@@ -51,6 +52,7 @@ def test_the_marker_does_not_change_the_result(capsys, arguments):
     assert unmarked["exit code"] == 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("suffix", "content"),
     [
@@ -66,6 +68,7 @@ def test_a_marker_that_was_saved_again_is_read(capsys, suffix, content):
     assert validate(capsys, "recording") == unmarked
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["recording", "recording.tar.gz"])
 def test_an_incomplete_archive_says_why_and_keeps_its_status(capsys, path):
     unmarked = validate(capsys, path)
@@ -79,6 +82,7 @@ def test_an_incomplete_archive_says_why_and_keeps_its_status(capsys, path):
     assert "\x1b" not in text
 
 
+@pytest.mark.slow
 def test_redaction_hides_why_an_archive_is_incomplete(capsys):
     MARKER.write_text('{"format_version": 1, "incomplete": ["alice@billing: cannot copy /srv/payroll"]}')
     text = json.dumps(validate(capsys, "recording", "--redact"))
@@ -93,6 +97,7 @@ def test_damaged_reasons_are_an_input_error(gaps):
         zabcheck.validate("recording")
 
 
+@pytest.mark.slow
 def test_each_does_not_take_the_marker_for_a_recording(capsys):
     expected = validate(capsys, "--each", "recording/s1")["exit code"]
     MARKER.write_text(CURRENT)
@@ -100,6 +105,7 @@ def test_each_does_not_take_the_marker_for_a_recording(capsys):
     assert (result["exit code"], len(result["recordings"])) == (expected, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [

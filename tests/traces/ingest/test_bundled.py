@@ -58,6 +58,7 @@ def test_every_archive_is_a_demo_and_package_data():
     assert "recordings/*.zip" in settings["tool"]["setuptools"]["package-data"]["*"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*INCIDENT_DEMOS, "discarded-write"])
 def test_name_gives_the_same_result_as_the_unpacked_directory(name, capsys):
     status, report, errors = run_validate(capsys, name)
@@ -78,6 +79,7 @@ def test_trace_reads_a_bundled_recording(capsys):
     assert SYNTHETIC_NOTE in captured.err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arguments", ["no-quorum", "restart --from lost-volume"])
 def test_explorer_opens_a_bundled_recording(arguments, capsys):
     load_endpoints(arguments.split())
@@ -117,6 +119,7 @@ def test_empty_directory_and_broken_link_take_precedence():
     assert (main(["validate", "healthy"]), main(["validate", "stopped"])) == (2, 2)
 
 
+@pytest.mark.slow
 def test_missing_recording_fails_the_api_and_the_gate():
     """An automated check must not pass on an example."""
     with pytest.raises(UsageError):
@@ -136,6 +139,7 @@ def test_demo_does_not_add_files_to_another_recording(capsys):
     assert read_directory("firewall") == before
 
 
+@pytest.mark.slow
 def test_demo_can_be_repeated_next_to_added_files():
     assert main(["demo", "healthy"]) == 0
     Path("healthy/notes.txt").write_text("a note")

@@ -45,6 +45,7 @@ def with_header(story: Story) -> list[Base]:
     return [Recording(track="recording", seq=0, voters=(1, 2, 3)), *story.events()]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "is_stored",
     [
@@ -69,6 +70,7 @@ def test_event_file_supersedes_raw_files(
     golden(min(note for note in outcome.notes if "stored.jsonl" in note))
 
 
+@pytest.mark.slow
 def test_skipped_log_marks_server_as_incomplete(recorded: Path, tmp_path: Path) -> None:
     folder = tmp_path / "half"
     shutil.copytree(recorded, folder)

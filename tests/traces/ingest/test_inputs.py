@@ -121,6 +121,7 @@ DAMAGES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("damage", DAMAGES)
 def test_bad_file_is_reported_and_the_rest_validated(
     damage: Callable[[Path], str], folder: Path, golden
@@ -134,12 +135,14 @@ def test_bad_file_is_reported_and_the_rest_validated(
     assert not outcome.findings
 
 
+@pytest.mark.slow
 def test_text_log_named_log_1_is_not_a_transaction_log(folder: Path) -> None:
     for log in folder.glob("s*/zookeeper.log"):
         log.rename(log.with_name("log.1"))
     assert validate(folder).verdict == "conforms"
 
 
+@pytest.mark.slow
 def test_id_in_log_overrides_folder_name(folder: Path) -> None:
     for sid in range(5, 0, -1):
         (folder / f"s{sid}" / "myid").unlink(missing_ok=True)
@@ -151,6 +154,7 @@ def test_id_in_log_overrides_folder_name(folder: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_data_next_to_log_folder_belongs_to_same_server(folder: Path) -> None:
     for sid in range(5, 0, -1):
         home = (folder / f"s{sid}").rename(folder / f"zk-{sid - 1 or 10}")
@@ -162,6 +166,7 @@ def test_data_next_to_log_folder_belongs_to_same_server(folder: Path) -> None:
     assert {f"s{sid}/disk" for sid in range(1, 6)} <= outcome.tracks.keys()
 
 
+@pytest.mark.slow
 def test_assigns_data_by_folder_name_when_logs_share_a_folder(folder: Path) -> None:
     for sid in range(1, 6):
         (folder / f"s{sid}" / "myid").unlink(missing_ok=True)
@@ -171,6 +176,7 @@ def test_assigns_data_by_folder_name_when_logs_share_a_folder(folder: Path) -> N
     assert {f"s{sid}/disk" for sid in range(1, 6)} <= outcome.tracks.keys()
 
 
+@pytest.mark.slow
 def test_duplicate_server_id_is_inconclusive(tmp_path: Path, golden) -> None:
     lines = [
         line
@@ -185,6 +191,7 @@ def test_duplicate_server_id_is_inconclusive(tmp_path: Path, golden) -> None:
     golden(outcome.reason)
 
 
+@pytest.mark.slow
 def test_repeated_path_is_read_once(folder: Path) -> None:
     once = open_recording([str(folder)])
     twice = open_recording([str(folder), str(folder), *map(str, folder.iterdir())])
@@ -192,6 +199,7 @@ def test_repeated_path_is_read_once(folder: Path) -> None:
     assert len(list(twice.read_events())) == len(list(once.read_events()))
 
 
+@pytest.mark.slow
 def test_finds_myid_next_to_version_2_folder(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (version_2,) = (folder / "s3").rglob("version-2")
     (version_2.parent / "myid").write_text("3\n")
@@ -201,6 +209,7 @@ def test_finds_myid_next_to_version_2_folder(folder: Path, monkeypatch: pytest.M
     assert list(validate(".").tracks) == ["s3/disk"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("packed", [False, True])
 def test_reads_log_or_archive_from_stdin(packed: bool, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:  # noqa: FBT001
     data = ARCHIVE.read_bytes() if packed else (folder / "s1" / "zookeeper.log").read_bytes()

@@ -15,6 +15,7 @@ def recording(tmp_path):
     return outages.write("healthy", tmp_path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 @pytest.mark.parametrize(
     "output",

@@ -90,6 +90,7 @@ def test_standalone_server_needs_no_id(
     assert not re.search(r"(?:servers?|voters|leader)\s+\d", capsys.readouterr().out)
 
 
+@pytest.mark.slow
 def test_redacts_the_error_of_an_anonymous_server(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     folder = write_files(tmp_path / "acme", {"acme.log": STANDALONE_LOG + CRASH})
     assert main(["validate", str(folder), "--redact", "--json", "-"]) == 4

@@ -86,6 +86,7 @@ def test_keeps_an_error_without_user_data(text: str) -> None:
     assert Redactor().redact_reason(text) == text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "shown"),
     [
@@ -209,6 +210,8 @@ def test_every_event_field_has_a_deliberate_policy(kind: type[Base]) -> None:
     assert [name for name, redact in policies if redact is Redactor.redact_unlisted] == []
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("qzmarker", "QZMARKER")
 @pytest.mark.parametrize("marker", MARKERS)
 def test_no_text_field_of_any_event_keeps_a_marker(marker: str) -> None:
     def plant(annotation: Any, text: str) -> Any:
@@ -229,6 +232,7 @@ def test_no_text_field_of_any_event_keeps_a_marker(marker: str) -> None:
             assert find_markers(repr(list(redactor.redact_events(events))), marker) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("marker", MARKERS)
 def test_no_slot_of_a_phrase_keeps_a_marker(marker: str) -> None:
     """Only the slots that hold protocol numbers keep digits."""
@@ -258,6 +262,7 @@ RULE_PATTERNS = (
 )
 
 
+@pytest.mark.slow
 def test_rules_and_advice_read_the_same_from_a_redacted_error() -> None:
     known = ["".join("1" if isinstance(part, Slot) else part for part in p.parts) for p in SERVER_PHRASES]
     others = [

@@ -121,6 +121,7 @@ def test_answered_probe_overrides_the_logs(tmp_path):
     assert has_conflict(validate(folder))
 
 
+@pytest.mark.slow
 def test_two_groups_that_serve_are_a_split_brain(tmp_path):
     logs = shrink_to_first_server()
     logs[3].second = 200
@@ -130,6 +131,7 @@ def test_two_groups_that_serve_are_a_split_brain(tmp_path):
     assert has_conflict(outcome)
 
 
+@pytest.mark.slow
 def test_quorum_of_an_earlier_list_may_still_serve(tmp_path):
     """All files list five servers, but servers 2 and 3 have not been restarted."""
     logs = {sid: ServerLog(sid) for sid in range(1, 6)}
@@ -143,6 +145,7 @@ def test_quorum_of_an_earlier_list_may_still_serve(tmp_path):
     assert [each.server for each in outcome.incident.unaccounted] == [2, 3]
 
 
+@pytest.mark.slow
 def test_removed_server_that_keeps_searching_is_a_conflict(tmp_path):
     logs = restart(serving(), 3, 2)
     logs[1].second = 90
@@ -168,6 +171,7 @@ def test_member_that_has_not_loaded_the_new_list_is_a_conflict_unless_it_follows
     assert any("another list, which is unsafe in the next election: 2" in each for each in outcome.remarks)
 
 
+@pytest.mark.slow
 def test_follow_sees_a_removed_server_that_starts_again(tmp_path):
     logs = restart(serving(), 3)
     folder = write(logs, tmp_path, {3: (3,)})

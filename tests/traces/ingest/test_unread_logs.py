@@ -80,6 +80,7 @@ def rotate(home, suffix, content):
     (home / f"zookeeper.log{suffix}").write_bytes(content)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", READABLE)
 def test_reads_the_newest_log_as_it_was_saved(form, home):
     rotate(home, *READABLE[form])
@@ -89,6 +90,7 @@ def test_reads_the_newest_log_as_it_was_saved(form, home):
     assert validator.finish().incident.out == (1,)
 
 
+@pytest.mark.slow
 def test_both_readers_skip_a_hole():
     log = open_log_file(source_from_bytes("log", HOLE + OUTAGE))
     assert list(log.read_lines()) == list(open_log_file(source_from_bytes("log", OUTAGE)).read_lines())
@@ -107,6 +109,7 @@ def test_tailer_skips_a_hole_that_appears_after_truncation(tmp_path):
     tailer.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_older_log", [False, True])
 @pytest.mark.parametrize("form", UNREADABLE)
 def test_unread_newest_log_is_never_healthy(form, has_older_log, home):
@@ -160,6 +163,7 @@ PACKERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PACKERS)
 def test_timestamps_decide_whether_a_compressed_file_matters(name, home):
     (home / name).write_bytes(PACKERS[name](HEALTHY))
@@ -168,6 +172,7 @@ def test_timestamps_decide_whether_a_compressed_file_matters(name, home):
     assert f"{name.removeprefix('../')}: may be a server's newest log" in describe_unusable(home)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "unread", "content"),
     [
@@ -206,6 +211,7 @@ def test_unrelated_file_keeps_the_status(name, home):
     assert validate(home.parent).status is Status.HEALTHY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("current", [[], ["zookeeper.log"]], ids=["rotated", "current"])
 @pytest.mark.parametrize("indexes", [(1, 2), (2, 1), (9, 10)], ids=str)
 def test_timestamps_decide_the_direction_of_indexes(indexes, current, home):
@@ -236,6 +242,7 @@ DAMAGED_ENDS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", DAMAGED_ENDS)
 def test_unread_end_matters_only_in_the_newest_log(form, home):
     (home / "zookeeper.log").write_bytes(DAMAGED_ENDS[form])
@@ -244,6 +251,7 @@ def test_unread_end_matters_only_in_the_newest_log(form, home):
     assert validate(home.parent).status is Status.HEALTHY
 
 
+@pytest.mark.slow
 def test_broken_link_matters_only_as_a_server_log(home):
     (home / "gc.log").symlink_to("nowhere")
     assert validate(home.parent).status is Status.HEALTHY

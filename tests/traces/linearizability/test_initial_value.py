@@ -40,6 +40,7 @@ def compare_with_oracle(seed, consistency):
     return check.verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("consistency", Consistency)
 def test_verdicts_agree_with_the_oracle(consistency):
     verdicts = Counter(compare_with_oracle(seed, consistency) for seed in range(300))

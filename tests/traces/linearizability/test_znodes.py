@@ -61,8 +61,9 @@ def simulate(rng, initial):
     return lines
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("initial", [None, "0"])
-@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(10), pytest.param(range(10, 150), marks=pytest.mark.long)], ids=len)
 def test_only_an_invented_value_is_a_violation(tmp_path, initial, seeds):
     def validate(lines):
         path = tmp_path / "client.jsonl"

@@ -60,6 +60,7 @@ def test_error_names_the_bad_line(line: bytes) -> None:
         list(read_client_history([LINES[0], line], "x.jsonl"))
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=80), st.integers(0, len(LINES[2])))
 def test_arbitrary_bytes_raise_only_unreadable_error(noise: bytes, offset: int) -> None:
     for line in (noise, LINES[2][:offset] + noise + LINES[2][offset + len(noise) :]):

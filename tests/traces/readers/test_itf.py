@@ -110,6 +110,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.slow
 @given(st.dictionaries(st.sampled_from(["#meta", "action", "mbt::nondetPicks", "x"]), VALUES, max_size=4))
 def test_arbitrary_state_raises_only_unreadable_error(state: dict[str, Any]) -> None:
     try:

@@ -74,6 +74,7 @@ def write_edn(*entries):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("encoding", "line_end"),
     [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r"), ("utf-16-le", "\r\n"), ("utf-16-be", "\n")],
@@ -113,6 +114,7 @@ def test_other_files_are_not_histories(text):
     assert detect_jepsen_format(text) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entries", "operations"),
     [
@@ -162,6 +164,7 @@ def test_values_are_equal_only_if_they_are_equal_in_clojure():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "message"),
     [
@@ -201,6 +204,7 @@ def test_anything_else_is_refused_with_its_line(text, message):
         read(text)
 
 
+@pytest.mark.slow
 def test_the_initial_value_is_edn():
     assert read(FORMS["lines"], "(1, 2)").initial == "[1 2]"
     assert read(FORMS["JSON Lines"], "true").initial == "true"

@@ -64,12 +64,19 @@ RECORDINGS = [
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases(
+    "five-leader-killed-twice.tar.gz",
+    "observer-and-follower-killed.tar.gz",
+    "trunc-then-snap.tar.gz",
+    "zxid-rollover.tar.gz",
+)
 @pytest.mark.parametrize("path", RECORDINGS, ids=lambda path: path.name)
 def test_recording_has_the_same_outcome(path):
     assert assert_recordings_agree(path) is not None
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(
     ("seeds", "compared", "different"), [(range(31, 39), 4, 0), (range(40), 25, 3)], ids=["small", "large"]
 )
@@ -94,6 +101,7 @@ def test_generated_ensembles_have_the_same_outcome(monkeypatch, seeds, compared,
     assert sum(result.difference_count > 0 for result in native_results) > different
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("oddness", "min_steps"), [(0, 2200), (0.02, 300)])
 def test_trees_agree_on_arbitrary_transactions(oddness, min_steps):
     steps = 0
@@ -132,6 +140,7 @@ def test_tree_refuses_keys_that_were_chosen_to_collide():
         tree.finish_loading()
 
 
+@pytest.mark.slow
 def test_trees_free_their_memory():
     class Usage(ctypes.Structure):
         _fields_ = (
@@ -161,6 +170,7 @@ def test_tree_refuses_a_missing_or_repeated_znode(paths):
     assert assert_trees_agree(snapshot(b"", *(node(path, b"") for path in paths)), []) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "body"), [(1, text("/a") + text("x") + vector(ACL) + b"\1" + bytes(4)),
                                             (-11, vector(text("/a"))),
                                             encode_multi([(2, text("/a")), (-1, bytes(4))])],
@@ -173,6 +183,7 @@ def test_every_prefix_of_a_transaction(kind, body):
     assert steps == 1
 
 
+@pytest.mark.slow
 def test_every_damaged_byte_of_a_log():
     content = log(*(record(payload(zxid)) for zxid in (1, 2)), zeros=0)
     for at in range(len(content)):
@@ -189,6 +200,7 @@ def test_blocks_end_at_gaps_epochs_reconfigs_and_their_capacity():
     assert sum(isinstance(item, tuple) for item in reader.read(block_limit=10)) == len(zxids) - 10
 
 
+@pytest.mark.slow
 def test_checksums_of_a_large_record():
     large = payload(1, body=text("/") + text(b"\xff" * 3_000_001) + bytes(4))
     assert [len(block) for block in TxnLogReader(source_from_bytes("log.1", log(record(large)))).read()] == [
@@ -204,6 +216,7 @@ def test_skipping_nodes_stops_only_at_the_configuration():
     assert [path for path, _, _ in reader.read_encoded(native.skip_nodes)] == [b"", b"/zookeeper/config"]
 
 
+@pytest.mark.slow
 def test_ordinary_disks_need_few_events_and_no_python_tree(tmp_path, monkeypatch):
     leader, created = Leader(), []
     zxids = leader.write_randomly(Random(1), 600)
@@ -222,6 +235,7 @@ def test_ordinary_disks_need_few_events_and_no_python_tree(tmp_path, monkeypatch
     assert 0 < len(created) < 300
 
 
+@pytest.mark.slow
 def test_stored_client_operations_are_compared_with_each_record(tmp_path):
     (tmp_path / "s1/version-2").mkdir(parents=True)
     (tmp_path / "s1/version-2/log.100000001").write_bytes(log_of(*range(ONE + 1, ONE + 100)))

@@ -120,6 +120,7 @@ def test_huge_length_field_allocates_no_memory(length: bytes) -> None:
         assert memory_of(lambda data=data: events(read_snapshot, NAME, data)) < 2**19  # type: ignore[misc]
 
 
+@pytest.mark.slow
 @given(damaged(snapshot(), snapshot(last_zxid=11), snapshot(digest_zxid=None)))
 def test_corrupt_snapshot_is_valid_or_reported(data: bytes) -> None:
     first, *more = events(read_snapshot, NAME, data)

@@ -99,6 +99,7 @@ def test_partly_written_record_is_torn() -> None:
         assert result[-1].at == f"{NAME} at byte {16 + len(complete)}"
 
 
+@pytest.mark.slow
 def test_scans_large_padding_after_torn_record_quickly() -> None:
     data = log(record(payload(FIRST)), record(payload(FIRST + 1))[:60], zeros=2**26)
     start = time.process_time()
@@ -165,6 +166,7 @@ def test_reads_record_spanning_chunks() -> None:
     assert zxids(result) == list(range(FIRST, FIRST + 20001))
 
 
+@pytest.mark.slow
 def test_memory_is_independent_of_file_size_and_length_fields() -> None:
     data = log(*[record(payload(FIRST + i)) for i in range(10000)])
 
@@ -180,6 +182,7 @@ def test_memory_is_independent_of_file_size_and_length_fields() -> None:
     assert memory_of(read_huge_length) < 2**20
 
 
+@pytest.mark.slow
 @given(damaged(log_of(FIRST, FIRST + 1, FIRST + 3), log(), log_of(FIRST)))
 def test_corrupt_log_is_read_or_rejected(data: bytes) -> None:
     for detail in (False, True):

@@ -21,11 +21,6 @@ EMPTY_LOG = "log.2000000ff"
 DAMAGES = ("intact", "wiped", "backup-epoch-1", "backup-epoch-2", "full-disk")
 # Server 1 of `lagging` was down while the others committed.
 REPAIRS = [damage for damage in product(DAMAGES, repeat=3) if "full-disk" in damage]
-QUICK = [
-    ("intact", "backup-epoch-2", "full-disk"),
-    ("full-disk", "full-disk", "full-disk"),
-    ("backup-epoch-1", "full-disk", "backup-epoch-2"),
-]
 
 
 def damage_copy(ensembles, folder, damage):
@@ -67,15 +62,17 @@ def list_lost(root, first):
     return sorted(zxid for zxid in set().union(*zxids.values()) - zxids[winner] if zxid > snapshot)
 
 
+@pytest.mark.slow
 def test_oracle_finds_the_loss_that_real_servers_had(ensembles):
     lost = list_lost(ensembles / "one-wiped", (1, 2))
     assert (lost[0], lost[-1], len(lost)) == (0x200000014, 0x200000029, 22)
     assert list_lost(ensembles / "one-wiped", (1, 3)) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "damage",
-    [pytest.param(damage, marks=() if damage in QUICK else pytest.mark.slow) for damage in REPAIRS],
+    REPAIRS,
     ids=",".join,
 )
 def test_no_order_loses_a_write_after_the_steps(damage, ensembles, tmp_path, capsys):
@@ -118,9 +115,10 @@ ANSWERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=() if name == "outage-one-wiped" else pytest.mark.slow) for name in ANSWERS],
+    ANSWERS,
 )
 def test_plans_a_start_order_and_a_copy_for_any_order(name, ensembles, tmp_path, capsys):
     exit_code, changes, warning = ANSWERS[name]
@@ -142,6 +140,7 @@ def test_plans_a_start_order_and_a_copy_for_any_order(name, ensembles, tmp_path,
     assert all(item["action"] == action for item in document["disruptions"] if item["is_ongoing"])
 
 
+@pytest.mark.slow
 def test_a_lagging_server_needs_no_action(ensembles, capsys):
     status, text, document = run(ensembles / "lagging", capsys)
     assert (status, document["action"], document["restart_warning"]) == (0, None, None)
@@ -161,6 +160,7 @@ def test_a_serving_ensemble_needs_no_search(ensembles, tmp_path):
     assert (outcome.is_serving, outcome.restart, outcome.advice) == (True, None, None)
 
 
+@pytest.mark.slow
 def test_without_a_directory_no_server_is_started(ensembles, tmp_path, capsys):
     root = shutil.copytree(ensembles / "full-disk", tmp_path / "copy")
     shutil.rmtree(root / "s2")
@@ -171,6 +171,7 @@ def test_without_a_directory_no_server_is_started(ensembles, tmp_path, capsys):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["outage-one-wiped", "outage-full-disk"])
 def test_after_a_lost_disk_no_server_is_started_without_a_search(name, ensembles, capsys):
     with mock.patch.object(explain, "build_plan", side_effect=StopSearch("time limit")):
@@ -194,12 +195,14 @@ def test_the_only_copy_is_repaired_before_it_is_copied(ensembles, tmp_path, caps
     ]
 
 
+@pytest.mark.slow
 def test_equal_zxids_with_different_data_leave_the_choice_to_the_operator(ensembles):
     advice = validate(ensembles / "reused-epoch-purged", "3.8.0").advice
     assert (advice.kind, advice.plan.procedure, len(advice.plan.choices)) == (AdviceKind.CHOOSE_DATA, None, 2)
     assert all(choice.loss.paths for choice in advice.plan.choices)
 
 
+@pytest.mark.slow
 def test_a_wiped_server_that_has_run_once_is_not_started_without_the_missing_disk(
     ensembles, tmp_path, capsys
 ):
@@ -214,6 +217,7 @@ def test_a_wiped_server_that_has_run_once_is_not_started_without_the_missing_dis
     ]
 
 
+@pytest.mark.slow
 def test_logs_that_end_with_a_leader_do_not_outweigh_an_empty_disk(ensembles, tmp_path):
     """Without the lines of the failed start, the logs end at the power failure."""
     root = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "copy")

@@ -26,6 +26,7 @@ def run(capsys, folder, *options):
     return status, capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "options", "status"),
     [
@@ -48,6 +49,7 @@ def test_the_report_fits_a_terminal(name, options, status, ensembles, capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize(("servers", "orders"), [(5, 10), (7, 35)], ids=["small", "large"])
 def test_different_disks_fit_a_terminal_and_verbose_lists_every_order(tmp_path, capsys, servers, orders):
     folder = write_ensemble(
@@ -61,6 +63,7 @@ def test_different_disks_fit_a_terminal_and_verbose_lists_every_order(tmp_path, 
     assert sum(row.startswith(("  ✓", "  !", "  ✗")) for row in rows) == orders
 
 
+@pytest.mark.slow
 def test_json_has_the_orders_and_the_action_of_the_text(capsys):
     assert main([*EXAMPLE, "--json", "r.json"]) == 1
     report, text = json.loads(Path("r.json").read_text()), " ".join(capsys.readouterr().out.split())
@@ -86,6 +89,7 @@ def test_json_has_the_orders_and_the_action_of_the_text(capsys):
     assert [disk["kind"] for disk in restart["disks"]] == ["intact", "empty", "repaired"]
 
 
+@pytest.mark.slow
 def test_the_trace_opens_with_real_zxids(capsys):
     assert main([*EXAMPLE, "--json", "r.json", "--html", "r.html", "--write-test", "test_r.py"]) == 1
     assert "0x200000029 ✓" in Path("r.html").read_text()
@@ -129,6 +133,7 @@ def test_no_report_is_written_over_the_recording(ensembles, capsys):
     assert run(capsys, folder, "--json", str(folder / "s1/version-2/log.100000001"))[0] == 2
 
 
+@pytest.mark.slow
 def test_a_pass_states_its_premises_although_the_plan_is_a_choice(tmp_path, capsys):
     """If server 2 was restored from a backup, epoch 2 was established, and has discarded the tail of server 3."""
     servers = [Server(zxids(1, 4), 2), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
@@ -138,6 +143,7 @@ def test_a_pass_states_its_premises_although_the_plan_is_a_choice(tmp_path, caps
     assert "Assumes: no disk was restored" in text
 
 
+@pytest.mark.slow
 def test_a_gzipped_transaction_log_is_a_stated_premise(tmp_path, capsys):
     log = write_ensemble(tmp_path / "r", [Server(zxids(1, 4), 1)] * 3) / "s2/version-2/log.100000001"
     log.with_name(f"{log.name}.gz").write_bytes(gzip.compress(log.read_bytes()))

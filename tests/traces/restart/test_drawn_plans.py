@@ -21,13 +21,34 @@ WITH_FEATURES += (100212, 100218, 110270, 110414, 110516, 110573, 110147, 110672
 WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 20348, 30113)
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [
-        pytest.param(n, marks=[pytest.mark.slow] * (n > 1))
-        for n in (*range(14), *WITHOUT_FEATURES, *WITH_FEATURES)
-    ],
+@pytest.mark.slow
+@pytest.mark.long_cases(
+    "0",
+    "1",
+    "3",
+    "4",
+    "5",
+    "10",
+    "11",
+    "149",
+    "184",
+    "221",
+    "411",
+    "10272",
+    "30113",
+    "50040",
+    "50048",
+    "50090",
+    "50117",
+    "50119",
+    "51132",
+    "60028",
+    "60034",
+    "60083",
+    "61021",
+    "61132",
 )
+@pytest.mark.parametrize("seed", [*range(14), *WITHOUT_FEATURES, *WITH_FEATURES])
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
     trial = Trial(seed, tmp_path, has_features=seed not in WITHOUT_FEATURES).run()
     assert not trial.faults, trial.events

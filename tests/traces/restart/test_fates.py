@@ -38,6 +38,7 @@ def list_epochs(procedure):
     return {each.accepted_epoch for step in procedure.steps for each in step.operations} - {None}
 
 
+@pytest.mark.slow
 def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
     result = check(write_ensemble(tmp_path, TAIL))
     ordered, together = result.plan.procedure, result.plan.alternative
@@ -45,6 +46,7 @@ def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
     assert (together.start_order, together.source, together.loss.ranges) == (((1, 2, 3),), 3, ())
 
 
+@pytest.mark.slow
 def test_what_if_options_keep_their_verdict_but_no_step_drops_the_tail_unasked(tmp_path):
     folder = write_ensemble(tmp_path, TAIL)
     first, down, wiped = check(folder, first="1,2"), check(folder, down=3), check(folder, wipe=3)
@@ -53,6 +55,7 @@ def test_what_if_options_keep_their_verdict_but_no_step_drops_the_tail_unasked(t
     assert (down.plan.procedure.source, summarize_choices(wiped.plan)) == (3, [(5, 0)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "choices"),
     [
@@ -67,6 +70,7 @@ def test_the_operator_chooses_if_a_point_is_open(servers, choices, tmp_path):
     assert [list_epochs(each) for each in plan.choices if each.loss.revived] == [{2}]
 
 
+@pytest.mark.slow
 def test_a_probe_shows_a_later_epoch_that_no_disk_has(tmp_path):
     folder = write_ensemble(tmp_path, TAIL)
     probe = "# srvr at 2026-01-01 12:00:00 +0000\nZookeeper version: 3.8.0\nZxid: 0x400000000\nMode: leader\n"
@@ -76,23 +80,27 @@ def test_a_probe_shows_a_later_epoch_that_no_disk_has(tmp_path):
     assert (summarize_choices(plan), [*map(list_epochs, plan.choices)]) == ([(0, 5), (5, 0)], [{4}, {4}])
 
 
+@pytest.mark.slow
 def test_a_copy_that_is_ahead_is_the_first_choice_and_its_epoch_is_not_reused(tmp_path):
     plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3), 2, Server(LATER, 2))).plan
     assert summarize_choices(plan) == [(0, 0), (2, 0)]
     assert (plan.choices[0].folder, list_epochs(plan.choices[1])) == (f"{tmp_path}/r/s2/version-2.bak", {2})
 
 
+@pytest.mark.slow
 def test_a_copy_whose_end_an_established_epoch_omits_is_only_named(tmp_path):
     plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(LATER, 2)] * 3), 2, Server(ALL, 1))).plan
     assert (plan.ignored_copies, plan.procedure.changes_files) == ((f"{tmp_path}/r/s2/version-2.bak",), False)
 
 
+@pytest.mark.slow
 def test_an_unfinished_sibling_is_no_source(tmp_path):
     folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
     result = check(add_copy(folder, 2, Server(ALL, 1), "version-2.new-z01234"))
     assert (result.plan.procedure.changes_files, "*.new-z*" in result.restart.notes[0]) == (False, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("release", "counts"), [("3.8.0", (11, 8)), ("3.4.14", (10, 7))])
 def test_the_lowest_node_count_omits_what_can_expire(release, counts, tmp_path):
     leader = Leader(has_digests=False)
@@ -108,17 +116,20 @@ def test_the_lowest_node_count_omits_what_can_expire(release, counts, tmp_path):
     assert (step.znode_count, step.min_znode_count) == counts
 
 
+@pytest.mark.slow
 def test_the_epoch_files_of_a_copy_count(tmp_path):
     plan = check(add_copy(write_ensemble(tmp_path / "r", TAIL), 2, Server(SOME, 5))).plan
     assert (summarize_choices(plan), [*map(list_epochs, plan.choices)]) == ([(0, 5), (5, 0)], [{5}, {5}])
 
 
+@pytest.mark.slow
 def test_a_copy_shows_a_commit_and_replaces_a_wiped_disk(tmp_path):
     folder = add_copy(write_ensemble(tmp_path / "r", TAIL), 2, Server(ALL, 1))
     procedure = check(folder, wipe=3).plan.procedure
     assert (check(folder).verdict, procedure.source, procedure.loss.ranges) == ("violated", 2, ())
 
 
+@pytest.mark.slow
 def test_logs_that_were_moved_away_are_put_back(tmp_path):
     files = {f"log.{part[0]:x}": encode_log(part) for part in (ALL[:4], ALL[4:7], ALL[7:])}
     for home in write_ensemble(tmp_path, [Server(ALL, 1, files=files)] * 3).iterdir():
@@ -128,6 +139,7 @@ def test_logs_that_were_moved_away_are_put_back(tmp_path):
     assert summarize_choices(check(tmp_path).plan) == [(0, 0), (5, 0)]
 
 
+@pytest.mark.slow
 def test_a_quorum_that_was_restored_from_one_backup_names_the_tail_that_it_revives(tmp_path):
     plan = check(
         write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), Server(SOME + zxids(2, 50), 2)])
@@ -135,6 +147,7 @@ def test_a_quorum_that_was_restored_from_one_backup_names_the_tail_that_it_reviv
     assert summarize_choices(plan) == [(5, 0), (50, 5)]
 
 
+@pytest.mark.slow
 def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
     written = create_nodes(leader := Leader(has_digests=False), "/a", "/lost")
     write_trees(tmp_path, leader, written[-1], leader.tree, without(leader.tree, "/lost"), written)
@@ -144,6 +157,7 @@ def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
     assert (result.verdict, result.plan.procedure.steps[-1].znode_count) == ("incomplete", 7)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["backup.tar.xz", "version-2/log.10000000a_bak", "log.10000000a.xz"])
 def test_data_that_was_not_read_withholds_the_plan(name, tmp_path):
     (write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1" / name).write_bytes(encode_log(zxids(1, 12, 10)))
@@ -158,6 +172,7 @@ def test_the_shorter_of_two_logs_with_one_zxid_must_be_moved_first(tmp_path):
     assert (result.verdict, doubt.kind, doubt.detail[-4:]) == ("incomplete", "duplicate log", ".old")
 
 
+@pytest.mark.slow
 def test_a_log_that_continues_after_a_discarded_record_joins_a_sound_disk(tmp_path):
     first = create_nodes(leader := Leader(), "/a", "/discarded")
     leader.start_epoch(first[0])
@@ -172,6 +187,7 @@ def test_a_log_that_continues_after_a_discarded_record_joins_a_sound_disk(tmp_pa
     assert (choice.loss.paths, choice.steps[-1].znode_count) == (("/discarded",), 8)
 
 
+@pytest.mark.slow
 def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):
     purged = Server(ALL, 1, logged=ALL[2:], files={"snapshot.0": None})
     folder = write_ensemble(
@@ -184,6 +200,7 @@ def test_the_logs_of_two_disks_are_joined_where_they_overlap(tmp_path):
     assert [record.zxid for log in logs for record in read_log(log.read_bytes())] == ALL
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("last", "verdict", "doubts"), [(ALL, "violated", []), (SOME, "incomplete", ["later probe"])]
 )
@@ -205,6 +222,7 @@ def write_parts(folder, leader, *disks):
     return folder
 
 
+@pytest.mark.slow
 def test_digests_show_a_gap_at_the_end_of_an_epoch(tmp_path):
     first = create_nodes(leader := Leader(), "/a", "/b", "/c")
     leader.start_epoch(first[-1])
@@ -216,6 +234,7 @@ def test_digests_show_a_gap_at_the_end_of_an_epoch(tmp_path):
     assert (result.verdict, result.plan.procedure, result.plan.choices) == ("incomplete", None, ())
 
 
+@pytest.mark.slow
 def test_writes_that_only_a_fuzzy_snapshot_has_are_kept_by_a_fallback(tmp_path):
     written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
     write_parts(tmp_path, leader, (0, written[:2]), (0, written[:3]), (0, written[:3]))
@@ -225,11 +244,13 @@ def test_writes_that_only_a_fuzzy_snapshot_has_are_kept_by_a_fallback(tmp_path):
     assert plan.choices[0].steps[-1].znode_count == 9
 
 
+@pytest.mark.slow
 def test_snapshots_past_all_logs_leave_only_a_fallback(tmp_path):
     result = check(write_ensemble(tmp_path, [Server(ALL, 1, ALL[-1], SOME)] * 3))
     assert (result.verdict, result.plan.choices[0].loss.after) == ("incomplete", ALL[-1])
 
 
+@pytest.mark.slow
 def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
     written = create_nodes(leader := Leader(), "/a", "/lost", "/b", "/c")
     write_parts(tmp_path, leader, (0, written))
@@ -237,6 +258,7 @@ def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
     assert check(tmp_path).plan.procedure.steps[-1].znode_count == 9
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "server",
     [

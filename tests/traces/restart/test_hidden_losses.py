@@ -19,6 +19,8 @@ from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.reports.text.plan import list_plan_fields
 from zabcheck.traces.results.advice import AdviceKind
 
+pytestmark = pytest.mark.slow
+
 both = pytest.mark.parametrize("has_digests", [True, False])
 
 

@@ -13,6 +13,8 @@ from tests.traces.restart.test_layouts import arrange
 from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck.reports.commands.plan import serialize_plan
 
+pytestmark = pytest.mark.slow
+
 DATA, LOGS = "da'ta $(x)", "t xn"
 CONFIG = format_config((1, 2, 3), extra=f"dataLogDir={LOGS}\n").replace("/data", DATA)
 
@@ -45,7 +47,15 @@ def finish(steps, homes):
     assert read_disk(homes[2]) in (complete, {})  # every quorum has a complete disk
 
 
-@pytest.mark.parametrize("fault", ["missing", "short", "misplaced", "no folder"])
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param("missing", marks=pytest.mark.long),
+        "short",
+        pytest.param("misplaced", marks=pytest.mark.long),
+        "no folder",
+    ],
+)
 def test_a_wrong_copy_changes_no_disk(fault, homes):
     steps, before = request_steps(homes[1].parent), read_disk(homes[1])
     change_files(steps[1], homes)

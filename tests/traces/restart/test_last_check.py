@@ -140,6 +140,15 @@ MUTANTS = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_except(
+    "any order",
+    "a history is not named",
+    "the steps omit the order",
+    "a copy lacks a log",
+    "a wrong replica is copied",
+    "a wrong replica stays",
+)
 @pytest.mark.parametrize("name", MUTANTS)
 def test_a_mutant_gets_no_plan(name, tmp_path, monkeypatch):
     ensemble, function, before, after, reason = MUTANTS[name]

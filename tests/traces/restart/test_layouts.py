@@ -9,6 +9,8 @@ from tests.traces.restart.ensembles import Server, format_config, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME, check
 from zabcheck.reports.commands.plan import serialize_plan
 
+pytestmark = pytest.mark.slow
+
 # Only the logs show that server 3 has more than server 1, whose snapshot is the newer one.
 SERVERS = [Server(SOME, 1, SOME[-1]), Server(), Server(ALL, 1)]
 CONFIG = format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n")

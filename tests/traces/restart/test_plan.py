@@ -40,6 +40,8 @@ PLANS = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("torn-alone", "torn-two", "new-hosts-epoch")
 @pytest.mark.parametrize("name", PLANS)
 def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp_path, capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
@@ -62,6 +64,7 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
     ) == PLANS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "status", "kind"),
     [
@@ -76,6 +79,7 @@ def test_a_serving_ensemble_gets_no_plan(name, status, kind, recoveries):
     assert (outcome.status, outcome.advice.kind.name, outcome.advice.plan) == (status, kind, None)
 
 
+@pytest.mark.slow
 def test_wrong_epoch_files_are_no_violation_once_they_are_set_aside(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
     [disk, *_] = sorted(folder.rglob("version-2"))
@@ -86,6 +90,7 @@ def test_wrong_epoch_files_are_no_violation_once_they_are_set_aside(tmp_path):
     assert validate(folder).violates("EpochFiles")
 
 
+@pytest.mark.slow
 def test_snaps_and_purges_explain_missing_logs(tmp_path):
     later = zxids(2, 3)
     whole, synchronized = Server(ALL + later, 2), Server(ALL + later, 2, ALL[-1], later)
@@ -102,6 +107,7 @@ def tear(history, *, is_fatal=True, following=()):
     return Server(history, 1, files={"log.100000001": data + encode_log(following)[16:] * bool(following)})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_fatal", [True, False])
 def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
     servers = [Server(ALL[:-1], 1), tear(ALL, is_fatal=is_fatal), Server(ALL, 1)]
@@ -109,6 +115,7 @@ def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
     assert (procedure.start_order[0], procedure.loss.ranges, procedure.loss.torn) == ((1, 3), (), ())
 
 
+@pytest.mark.slow
 def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
     damaged = tear(SOME, following=ALL[4:])
     plan = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged])).plan
@@ -121,6 +128,7 @@ NO_LOG = Server(ALL, 1, SOME[-1], [])
 STANDALONE = "dataDir=/data\ndataLogDir=/txn\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "config", "sids"),
     [
@@ -139,6 +147,7 @@ def test_missing_logs_leave_only_a_fallback(servers, config, sids, tmp_path):
     assert validate(tmp_path, "3.8.0").advice.plan.doubts == plan.doubts
 
 
+@pytest.mark.slow
 def test_a_disk_with_a_later_epoch_than_all_readable_logs_is_not_replaced(tmp_path):
     later = zxids(2, 3)
     ahead = Server(ALL + later, 2, files={"log.200000001": b"damaged!" + encode_log(later)[8:]})
@@ -154,6 +163,7 @@ def test_a_standalone_server_that_started_without_its_logs_is_not_healthy(first_
     assert validate(write_ensemble(tmp_path, [server], STANDALONE)).status == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["data", "backup/data/version-2", "data/version-2.20260301"])
 def test_files_outside_the_version_2_of_the_data_directory_are_never_started_on(place, tmp_path):
     home = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1"
@@ -170,6 +180,7 @@ def test_files_outside_the_version_2_of_the_data_directory_are_never_started_on(
         assert list_changes(result.plan.procedure) == [("copy", 1), ("set aside", 1)]
 
 
+@pytest.mark.slow
 def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_path):
     write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)])
     for config in [*tmp_path.rglob("zoo.cfg")]:
@@ -179,12 +190,14 @@ def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_pat
     assert list_doubts(check(tmp_path, down=3).plan) == [("unknown folders", 1)]
 
 
+@pytest.mark.slow
 def test_a_what_if_does_not_remove_a_doubt(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), NO_LOG, NO_LOG])
     result = check(folder, restore={2: folder / "s1", 3: folder / "s1"})
     assert (result.verdict, list_doubts(result.plan)) == ("incomplete", [("unseen commits", 2, 3)])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("first", "is_choice"), [("/a", False), ("/other", True)])
 def test_znodes_tell_two_histories_apart_if_no_log_links_them(first, is_choice, tmp_path):
     folder = write_ensemble(tmp_path, [Server()] * 3)
@@ -200,6 +213,7 @@ def test_znodes_tell_two_histories_apart_if_no_log_links_them(first, is_choice, 
     )
 
 
+@pytest.mark.slow
 def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
     folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
     other = write_ensemble(tmp_path / "b", [Server(ALL, 1, files={"log.100000001": encode_log(ALL, cxid=9)})])
@@ -207,6 +221,7 @@ def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
     assert (plan.procedure, [choice.loss.is_other_history for choice in plan.choices]) == (None, [True, True])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "server"),
     [
@@ -230,6 +245,7 @@ def test_an_old_release_ignores_a_log_with_a_suffix(tmp_path):
     assert list_doubts(check(folder, release="3.5.10").plan) == [("unread folder", 2), ("unread folder", 3)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["misplaced", "link"])
 def test_collect_warns_of_what_it_leaves_out(fault, tmp_path):
     config = format_config((1, 2, 3), extra="dataLogDir=./txn\n").replace("/data", ".")
@@ -248,6 +264,7 @@ def test_collect_warns_of_what_it_leaves_out(fault, tmp_path):
     assert list_doubts(check(tmp_path / "out").plan) == [(kind, int(home.name[1]))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("stale", "verdict"), [((1,), "holds"), ((1, 2), "incomplete")])
 def test_older_dynamic_files_must_not_form_a_quorum(stale, verdict, tmp_path):
     for home in write_ensemble(
@@ -258,6 +275,7 @@ def test_older_dynamic_files_must_not_form_a_quorum(stale, verdict, tmp_path):
     assert check(tmp_path, transactions=0).verdict == verdict
 
 
+@pytest.mark.slow
 def test_a_retired_server_stays_stopped_but_its_data_counts(tmp_path):
     folder = write_ensemble(tmp_path, [Server(SOME, 1)] * 3 + [Server(ALL, 1)], format_config((1, 2, 3)))
     assert list_doubts(check(folder).plan) == [("differing server lists",)]
@@ -265,6 +283,7 @@ def test_a_retired_server_stays_stopped_but_its_data_counts(tmp_path):
     assert (procedure.source, procedure.steps[-2].servers) == (4, (1, 2, 3))
 
 
+@pytest.mark.slow
 def test_paths_are_quoted_redacted_and_never_guessed(tmp_path, capsys):
     config = format_config((1, 2, 3)).replace("/data", "-secret $(dir)")
     folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1)], config)

@@ -11,6 +11,8 @@ from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.search import search_start_orders
 
+pytestmark = pytest.mark.slow
+
 
 def search(folder, release="3.8.0"):
     return search_start_orders(open_recording([str(folder)], release))
@@ -47,13 +49,11 @@ def check_against_generator(seed, folder):
         assert len(losses[result.recommended.first]) == min(map(len, losses.values()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_orders_agree_with_the_generator(seed, tmp_path):
     check_against_generator(seed, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100, 112))
 def test_ranges_give_the_orders_of_single_transactions(seed, tmp_path, monkeypatch):
     random = Random(seed)

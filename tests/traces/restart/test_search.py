@@ -48,6 +48,8 @@ REAL = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("five-one-wiped", "gap-restored")
 @pytest.mark.parametrize("name", REAL)
 def test_real_ensemble(name, ensembles):
     scope, harmful, recommended = REAL[name]
@@ -58,6 +60,7 @@ def test_real_ensemble(name, ensembles):
     assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-2846"] * (name == "gap-restored")
 
 
+@pytest.mark.slow
 def test_a_loss_has_its_real_zxids_and_a_later_epoch_strands_its_server(ensembles):
     (lost,) = check(ensembles / "one-wiped").restart.orders[-1].lost
     assert (lost.first, lost.last, lost.count, lost.holders) == (0x200000014, 0x200000029, 22, (3,))
@@ -69,6 +72,7 @@ def test_a_loss_has_its_real_zxids_and_a_later_epoch_strands_its_server(ensemble
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["reused-epoch-short", "reused-epoch-long", "reused-epoch-purged"])
 def test_equal_zxids_with_different_data_are_inconclusive_and_a_wipe_of_one_history_is_no_pass(
     name, ensembles
@@ -80,6 +84,7 @@ def test_equal_zxids_with_different_data_are_inconclusive_and_a_wipe_of_one_hist
     assert len(wiped.restart.orders) == 3
 
 
+@pytest.mark.slow
 def test_one_different_record_in_the_middle_of_a_log_is_found(tmp_path):
     records = [encode_log([zxid], cxid=3 + (zxid == ALL[5]))[16:].rstrip(b"\0") for zxid in ALL]
     odd = Server(ALL, 1, files={"log.100000001": encode_log([])[:16] + b"".join(records)})
@@ -113,6 +118,7 @@ HARM = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HARM)
 def test_harm(name, tmp_path):
     servers, harmful = HARM[name]
@@ -128,6 +134,7 @@ def test_harm(name, tmp_path):
         assert "no disk was restored" in result.assumptions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("history", [ALL, ALL + zxids(2, 2)], ids=["one epoch", "two epochs"])
 def test_a_later_epoch_of_wiped_servers_does_not_discard_commits(history, tmp_path):
     wiped = Server(zxids(3, 2), 3)
@@ -135,6 +142,7 @@ def test_a_later_epoch_of_wiped_servers_does_not_discard_commits(history, tmp_pa
     assert [sum(each.count for each in order.lost) for order in result.restart.orders] == [len(history)] * 3
 
 
+@pytest.mark.slow
 def test_a_history_that_no_log_links_to_the_others_is_assumed_and_backed_up(tmp_path):
     purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
     result = check(write_ensemble(tmp_path, [purged, purged, Server(ALL, 1)]))
@@ -143,12 +151,14 @@ def test_a_history_that_no_log_links_to_the_others_is_assumed_and_backed_up(tmp_
     assert result.plan.procedure.search.uncompared == (3,)
 
 
+@pytest.mark.slow
 def test_a_lost_range_includes_the_epochs_that_only_a_snapshot_has(tmp_path):
     purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
     (lost,) = check(write_ensemble(tmp_path, [Server(SOME, 1), Server(), purged])).restart.orders[-1].lost
     assert (lost.first, lost.last, lost.count, lost.is_count_exact) == (SOME[-1] + 1, 3 << 32 | 9, 9, False)
 
 
+@pytest.mark.slow
 def test_a_release_that_sends_no_log_truncates_within_a_long_committed_log(tmp_path):
     history = zxids(1, 600)
     folder = write_ensemble(tmp_path, [Server(history, 1, history[-1]), *[Server(history[:598], 2)] * 2])
@@ -161,12 +171,14 @@ def without_sessions(monkeypatch):
     monkeypatch.setattr("zabcheck.traces.disks.log_tails.find_used_session", lambda *_, **__: None)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_sessions")
 def test_a_pass_that_drops_transactions_names_its_assumption(ensembles):
     result = check(ensembles / "restored")
     assert (result.verdict, "no disk was restored" in result.assumptions) == ("holds", True)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_sessions")
 def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_path):
     folder = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "r")
@@ -188,6 +200,7 @@ def test_no_pass_drops_transactions_beside_a_loss_in_the_logs():
     assert list_doubts(check(recording, release="3.9.5")) == [("earlier loss", ())]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["version-2.bak", "backup/version-2", "version-2/old"])
 def test_files_that_were_moved_aside_are_not_the_disk(place, tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
@@ -198,6 +211,7 @@ def test_files_that_were_moved_aside_are_not_the_disk(place, tmp_path):
     assert check(folder, wipe=2).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
     (logs := folder / "s3/txn/version-2").mkdir(parents=True)
@@ -211,6 +225,7 @@ def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
 
 
+@pytest.mark.slow
 def test_the_layouts_of_the_tarball_and_of_debian_pass(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
     for home in folder.iterdir():
@@ -224,6 +239,7 @@ def test_the_layouts_of_the_tarball_and_of_debian_pass(tmp_path):
     assert check(folder).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_the_recorded_voters_decide_what_was_committed(tmp_path):
     servers = {1: Server(SOME, 1), 2: Server(SOME, 1), 3: Server(ALL, 1), 4: None, 5: None}
     folder = write_ensemble(tmp_path / "r", servers)
@@ -235,6 +251,7 @@ def test_the_recorded_voters_decide_what_was_committed(tmp_path):
     assert list_doubts(check(folder, quorum=tmp_path / "zoo.cfg")) == [("unseen commits", (2, 3, 4, 5))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("address", "verdict"), [("0.0.0.0:2888", "holds"), ("zk3:2999", "incomplete")])
 def test_lists_must_give_a_server_one_address(address, verdict, tmp_path):
     config = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s3/zoo.cfg"
@@ -242,6 +259,7 @@ def test_lists_must_give_a_server_one_address(address, verdict, tmp_path):
     assert check(tmp_path).verdict == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_named", [False, True])
 def test_a_newer_dynamic_file_does_not_hide_the_list_that_a_server_loads(is_named, tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
@@ -256,6 +274,7 @@ def test_a_newer_dynamic_file_does_not_hide_the_list_that_a_server_loads(is_name
     assert list_doubts(check(folder))[0] == ("differing server lists", ())
 
 
+@pytest.mark.slow
 def test_records_that_a_server_ignores_may_be_commits(tmp_path):
     data = encode_log(ALL[4:])
     files = {"log.100000001": encode_log(SOME), "log.100000005": data[:16] + bytes(20) + data[36:]}
@@ -264,6 +283,7 @@ def test_records_that_a_server_ignores_may_be_commits(tmp_path):
     assert check(folder, wipe=3).restart.limitations == check(folder).restart.limitations
 
 
+@pytest.mark.slow
 def test_a_long_record_and_a_needed_empty_voter_are_assumptions(tmp_path):
     long = log(record(payload(ALL[0], -1, pack(">i", -101) + bytes(3_000_000), digest=b"")))
     result = check(
@@ -274,6 +294,7 @@ def test_a_long_record_and_a_needed_empty_voter_are_assumptions(tmp_path):
     }
 
 
+@pytest.mark.slow
 def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
     def list_steps(name, **scope):
         return [
@@ -293,6 +314,7 @@ def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
     assert (chosen.restart.recommended, chosen.plan.procedure, chosen.plan.choices) == (None, None, ())
 
 
+@pytest.mark.slow
 def test_release_fixed_lets_a_server_with_a_later_epoch_join(tmp_path):
     assert (
         check(write_ensemble(tmp_path, HARM["an accepted epoch far ahead"][0]), release="fixed").verdict
@@ -300,6 +322,7 @@ def test_release_fixed_lets_a_server_with_a_later_epoch_join(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_a_write_before_a_server_joins_can_make_the_leader_send_a_log_with_a_gap(tmp_path):
     gap = Server(ALL, 1, ALL[-1], ALL[:4])
     folder = write_ensemble(tmp_path, [Server(ALL[:2], 1), gap, gap])
@@ -307,12 +330,14 @@ def test_a_write_before_a_server_joins_can_make_the_leader_send_a_log_with_a_gap
     assert (2, 3) in list_harmful(check(folder))
 
 
+@pytest.mark.slow
 def test_an_observer_has_only_commits(tmp_path):
     servers = {1: Server(SOME, 1), 5: Server(SOME, 1), 7: Server(SOME, 1), 9: Server(ALL, 1)}
     result = check(write_ensemble(tmp_path, servers, format_config(servers, [9])))
     assert list_harmful(result) == [(1, 5), (1, 7), (5, 7)]
 
 
+@pytest.mark.slow
 def test_weights_decide_the_quorums(tmp_path):
     config = format_config((1, 2, 3), extra="group.1=1:2:3\nweight.1=3\nweight.2=1\nweight.3=1\n")
     result = check(write_ensemble(tmp_path, [Server(), Server(ALL, 1), Server(ALL, 1)], config))
@@ -321,6 +346,7 @@ def test_weights_decide_the_quorums(tmp_path):
     assert result.restart.orders[-1].first == (1,)
 
 
+@pytest.mark.slow
 def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_path):
     result = check(
         write_ensemble(
@@ -336,6 +362,7 @@ def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_pa
     assert result.plan.procedure.source == 3
 
 
+@pytest.mark.slow
 def test_what_if(ensembles):
     lagging = ensembles / "lagging"
     assert list_harmful(check(lagging, wipe=[2])) == [(1, 2)]
@@ -346,12 +373,14 @@ def test_what_if(ensembles):
         assert list_harmful(check(lagging, restore={2: ensembles / backup})) == [(1, 2)]
 
 
+@pytest.mark.slow
 def test_first_selects_one_order_or_a_start_of_all_at_once(ensembles):
     assert check(ensembles / "one-wiped", first=[1, 3]).verdict == "holds"
     (order,) = check(ensembles / "one-wiped", first="1,2,3").restart.orders
     assert (order.leaders, order.is_harmful, order.is_certain) == ((1, 3), True, False)
 
 
+@pytest.mark.slow
 def test_a_missing_directory_is_not_empty(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), None])
     assert list_doubts(check(folder)) == [("missing directory", (3,))]
@@ -359,6 +388,7 @@ def test_a_missing_directory_is_not_empty(tmp_path):
     assert list_doubts(check(folder, down=[2, 3])) == [("no quorum", (2, 3))]
 
 
+@pytest.mark.slow
 def test_a_myid_in_an_incomplete_archive_is_not_an_empty_directory(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), Server()])
     assert check(folder).verdict == "holds"
@@ -368,6 +398,7 @@ def test_a_myid_in_an_incomplete_archive_is_not_an_empty_directory(tmp_path):
     assert list_doubts(check(folder)) == [("missing directory", (3,))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "scope", "doubt"),
     [
@@ -385,6 +416,7 @@ def test_no_pass_without_evidence(servers, scope, doubt, tmp_path):
     assert list_doubts(check(write_ensemble(tmp_path, servers), **scope)) == [doubt]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "config",
     [format_config((1, 2, 3, 4, 5)), format_config((1, 2, 3), [3]), "dataDir=/data\nclientPort=2181\n"],
@@ -397,6 +429,7 @@ def test_differing_server_lists_are_inconclusive_unless_one_is_given(config, tmp
     assert check(folder, quorum=shutil.copy(folder / "s1/zoo.cfg", tmp_path)).verdict == "holds"
 
 
+@pytest.mark.slow
 def test_the_voters_are_not_guessed(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
     for config in folder.glob("*/zoo.cfg"):
@@ -404,6 +437,7 @@ def test_the_voters_are_not_guessed(tmp_path):
     assert list_doubts(check(folder)) == [("unknown voters", (1, 2, 3))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["lagging", "two-wiped"])
 def test_an_unfinished_search_recommends_nothing(name, ensembles):
     complete = check(ensembles / name)
@@ -413,17 +447,25 @@ def test_an_unfinished_search_recommends_nothing(name, ensembles):
     assert all(order.is_harmful for order in result.restart.orders)
 
 
-@needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["two-wiped", "gap-restored"])
+@needs_core
+@pytest.mark.parametrize("name", ["two-wiped", pytest.param("gap-restored", marks=pytest.mark.long)])
 def test_the_engines_collect_the_same_outcomes(name, ensembles):
     native, interpreted = (check(ensembles / name, engine=engine) for engine in ("native", "interpreted"))
     assert (native.outcomes, native.distinct_states) == (interpreted.outcomes, interpreted.distinct_states)
 
 
-@needs_core
 @pytest.mark.slow
-@pytest.mark.parametrize("scope", [{"election": "fine"}, {"crashes": 1}, {"grain": "fine"}], ids=str)
+@needs_core
+@pytest.mark.parametrize(
+    "scope",
+    [
+        pytest.param({"election": "fine"}, marks=pytest.mark.long),
+        pytest.param({"crashes": 1}, marks=pytest.mark.long),
+        {"grain": "fine"},
+    ],
+    ids=str,
+)
 def test_wider_searches(scope, ensembles):
     assert list_harmful(check(ensembles / "one-wiped", **scope)) == [(1, 2)]
     assert check(ensembles / "lagging", release="fixed", **scope).verdict == "holds"

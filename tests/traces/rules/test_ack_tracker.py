@@ -97,6 +97,7 @@ CAPTURES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CAPTURES)
 def test_detects_revoked_ack_in_capture(name: str) -> None:
     lines, expected = CAPTURES[name]

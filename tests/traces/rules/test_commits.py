@@ -21,6 +21,7 @@ def list_holders(outcome):
     return sorted({copy.server for copy in outcome.lost.copies})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "after", "until", "holders", "replaced"),
     [
@@ -42,15 +43,18 @@ def test_operator_error_is_data_loss(name, after, until, holders, replaced):
     assert not any(finding.known_bug for finding in outcome.findings)
 
 
+@pytest.mark.slow
 def test_stopped_servers_with_the_only_copies_must_not_start():
     advice = validate(OPERATORS / "grown-lagging-first.tar.gz").incident.advice
     assert (advice.kind, advice.peers) == (AdviceKind.BACK_UP_BEFORE_START, (2, 3))
 
 
+@pytest.mark.slow
 def test_copy_that_spans_an_election_proves_no_loss():
     assert validate(OPERATORS / "election-during-collect.tar.gz").status is Status.INCONCLUSIVE
 
 
+@pytest.mark.slow
 def test_reference_server_must_load_what_it_logged():
     """The server was simulated without one of its syncs, and lost three acknowledged writes."""
     outcome = validate(Path(__file__).with_name("lost-writes-under-snapshots.tar.gz"))
@@ -77,6 +81,7 @@ def test_tail_of_the_leader_alone_is_not_committed(tmp_path):
     assert (outcome.findings, outcome.has_lost, get_comparisons(outcome)) == ((), False, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tail", "with_disk", "text"),
     [
@@ -95,6 +100,7 @@ def test_undecided_guarantee_names_the_missing_evidence(tmp_path, tail, with_dis
     assert text in next(list_guarantee_fields(outcome))[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "holders", "is_lost"), [(3, (2,), True), (5, (2,), False), (5, (2, 3), True)]
 )
@@ -108,6 +114,7 @@ def test_quorum_is_that_of_the_epoch_and_not_of_the_final_list(size, holders, is
     assert ensemble.validate(tmp_path, voters=(1,)).has_lost == is_lost
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_serving", [True, False])
 def test_snapshot_proves_a_commit_only_while_the_server_serves(is_serving, tmp_path):
     """A read-only server applies its whole log."""
@@ -134,11 +141,13 @@ def interrupt_diff():
     return ensemble
 
 
+@pytest.mark.slow
 def test_proposal_from_a_logged_diff_is_not_committed(tmp_path):
     outcome = interrupt_diff().validate(tmp_path)
     assert (outcome.has_lost, outcome.probably_lost) == (False, None)
 
 
+@pytest.mark.slow
 def test_quorum_without_logs_may_have_got_a_proposal_from_a_diff(tmp_path):
     ensemble = interrupt_diff()
     ensemble.logs[2].lines.clear()
@@ -148,6 +157,7 @@ def test_quorum_without_logs_may_have_got_a_proposal_from_a_diff(tmp_path):
     assert "probably lost" in describe_outcome(outcome)[0]
 
 
+@pytest.mark.slow
 def test_name_of_a_log_file_proves_no_sync(tmp_path):
     """All servers lose power just after they created their files."""
     ensemble = serve()
@@ -170,6 +180,7 @@ def test_older_disk_of_one_server_is_a_warning(tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_supporter_with_part_of_the_initial_history_breaks_its_promise(tmp_path):
     ensemble = serve()
     ensemble.look(1, 2, 3)
@@ -182,6 +193,7 @@ def test_supporter_with_part_of_the_initial_history_breaks_its_promise(tmp_path)
     assert (outcome.violates("AckDurability"), outcome.incident.replaced) == (True, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("times", [1, 2])
 def test_restore_that_reuses_an_epoch_number_loses_that_epoch(times, tmp_path):
     outcome = restore_repeatedly(times).validate(tmp_path)
@@ -191,6 +203,7 @@ def test_restore_that_reuses_an_epoch_number_loses_that_epoch(times, tmp_path):
     ] * times
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [0, -3600])
 def test_wiped_follower_and_a_clock_step_reuse_no_epoch(step, tmp_path):
     ensemble = serve()
@@ -203,6 +216,7 @@ def test_wiped_follower_and_a_clock_step_reuse_no_epoch(step, tmp_path):
     assert ensemble.validate(tmp_path).status is Status.HEALTHY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("is_simultaneous", "status"), [(False, Status.DATA_LOSS), (True, Status.INCONCLUSIVE)]
 )
@@ -228,6 +242,7 @@ def test_absent_quorum_of_an_earlier_list_may_have_more(tmp_path):
     assert [each.servers for each in problems if each.kind is ProblemKind.WEAK_QUORUM] == [(2, 3)]
 
 
+@pytest.mark.slow
 def test_restart_of_all_servers_is_no_independent_evidence(tmp_path):
     """The same logs and disks would follow from a restore of all servers."""
     ensemble = serve()
@@ -240,6 +255,7 @@ def test_restart_of_all_servers_is_no_independent_evidence(tmp_path):
     assert (outcome.has_lost, get_comparisons(outcome)) == (False, 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "removed", "status", "holders"),
     [
@@ -258,6 +274,7 @@ def test_missing_evidence_does_not_make_a_loss_healthy(name, removed, status, ho
     assert (outcome.status, list_holders(outcome)) == (status, holders)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("role", "is_lost"), [("OBSERVING", True), ("FOLLOWING", False)])
 def test_observer_has_only_commits(role, is_lost, tmp_path):
     ensemble = serve()
@@ -291,6 +308,7 @@ def test_standalone_server_commits_by_itself(leader, tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_clock_that_is_set_back_does_not_reorder_the_epochs(tmp_path):
     """After the step, each leader's epoch has the time of its last line before it."""
     ensemble = serve()
@@ -308,6 +326,7 @@ def test_clock_that_is_set_back_does_not_reorder_the_epochs(tmp_path):
     assert ensemble.validate(tmp_path).status is Status.HEALTHY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("all_restart", [False, True])
 def test_earlier_failover_does_not_vouch_for_a_restart_of_all_servers(all_restart, tmp_path):
     ensemble = serve()

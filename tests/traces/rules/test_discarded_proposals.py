@@ -13,6 +13,7 @@ from zabcheck.reports.text.guarantees import list_guarantee_fields
 from zabcheck.traces.event import SyncReceived
 
 
+@pytest.mark.slow
 def test_every_report_names_the_proposal_and_its_trunc(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     sentence = "epoch 2 omits proposal 0x100000005, and TRUNC removed it from server 2"
@@ -60,6 +61,7 @@ def test_says_so_if_the_guarantee_holds_without_an_example():
     )
 
 
+@pytest.mark.slow
 def test_a_lost_commit_is_no_example():
     outcome = validate("src/zabcheck/recordings/lost-write.zip")
     assert (outcome.removed.zxid, outcome.discarded) == (ONE + 3, None)

@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.outcome import Outcome
 
+pytestmark = pytest.mark.slow
+
 STEPS = 6000
 
 
@@ -25,7 +27,6 @@ def simulate(seed: int, choose_vote: Callable[[Vote, Vote], Vote] = max) -> Outc
     return story.outcome()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_arbitrary_preemption_yields_no_findings(seed: int) -> None:
     outcome = simulate(seed)
@@ -35,14 +36,12 @@ def test_arbitrary_preemption_yields_no_findings(seed: int) -> None:
     assert check_counts["DecisionSupport"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("max_states", [1, 2, 4])
 def test_replay_resumes_after_an_election_with_too_many_states(max_states, monkeypatch) -> None:
     monkeypatch.setattr(elections, "MAX_POSSIBLE_STATES", max_states)
     assert [finding for seed in range(10) for finding in simulate(seed).findings] == []
 
 
-@pytest.mark.slow
 def test_detects_wrong_vote_order() -> None:
     """The servers prefer the higher sid, regardless of epoch and zxid."""
     findings = [f for seed in range(20) for f in simulate(seed, choose_by_sid).findings]

@@ -81,6 +81,7 @@ def draw_sound_disks(random):
     return leader, disks
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_snaps_purges_and_uncopied_files_prove_no_loss(seed, tmp_path):
     random = Random(seed)
@@ -202,6 +203,7 @@ def save_tail(text, folder, *, has_rejoined=False):
     return save_disks(leader, disks, folder), tail
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_rejoined", [False, True])
 @pytest.mark.parametrize("text", TAILS)
 def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
@@ -217,6 +219,7 @@ def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
         assert "server 3 shows that clients kept writing" in outcome.probably_lost.doubt_reason.describe()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "upgrading", "status"),
     [
@@ -236,6 +239,7 @@ def test_the_upgrade_of_a_local_session_proves_no_commit(text, upgrading, status
     assert validate(folder).status is status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "names_epoch"), [("open set", False), ("set set", True)])
 def test_commits_that_a_diff_brought_are_not_lost_unnoticed(text, names_epoch, tmp_path):
     folder, tail = save_tail(text, tmp_path)
@@ -249,6 +253,7 @@ def test_commits_that_a_diff_brought_are_not_lost_unnoticed(text, names_epoch, t
     assert [each.until for each in validate(folder).losses] == [tail[names_epoch]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("delay", "probed", "is_down", "is_lost"),
     [
@@ -275,6 +280,7 @@ def test_a_leader_that_later_had_less_of_its_epoch_has_lost_it(delay, probed, is
     assert [each.still_on for each in validate(folder).losses] == [(3,)] * is_lost
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("last", "epochs", "is_lost"),
     [("1:1-10 S1:8", (2, 2, 1), True), ("1:1-10", (2, 2, 1), False), ("1:1-10 S1:8", (2, 1, 1), False)],
@@ -309,6 +315,7 @@ def test_disks_that_agree_on_an_old_epoch_change_check_discarded_proposals(ends,
     assert bool(get_comparisons(validate(save_disks(leader, disks, tmp_path)))) == is_compared
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_logs", [True, False])
 def test_a_real_loss_shows_after_its_election_is_rotated_out(has_logs, tmp_path):
     shutil.unpack_archive(RECORDINGS / "loss-after-rotation.tar.gz", tmp_path)
@@ -319,6 +326,7 @@ def test_a_real_loss_shows_after_its_election_is_rotated_out(has_logs, tmp_path)
     assert outcome.lost.ranges == ((0x1000000B0, 0x10000051C),)
 
 
+@pytest.mark.slow
 def test_a_replica_is_not_advanced_with_another_history():
     replicas = validate(RECORDINGS / "empty-quorum-stopped.tar.gz").replicas
     assert [each.znode_count for each in replicas.replicas] == [7, 7, 104]
@@ -326,6 +334,7 @@ def test_a_replica_is_not_advanced_with_another_history():
     assert (replicas.has_two_histories, replicas.difference_count, replicas.odd_servers) == (True, 104, (3,))
 
 
+@pytest.mark.slow
 def test_a_stopped_leader_is_compared_without_the_end_that_an_epoch_without_a_record_omits(tmp_path):
     leader = Leader(has_digests=False)
     zxids, disks = write(leader, 6), [*map(parse_disk, ("1:1-5", "1:1-5", "1:1-6"))]

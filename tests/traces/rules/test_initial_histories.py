@@ -1,5 +1,6 @@
 """`InitialHistories` against a scan of all epochs."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -14,6 +15,7 @@ def build_histories(last_zxids):
     return InitialHistories(InitialHistory(each, last_zxids[each.epoch], each) for each in activations)
 
 
+@pytest.mark.slow
 @given(st.dictionaries(st.integers(1, 9), ZXIDS), ZXIDS, st.integers(0, 9))
 def test_finds_the_first_later_epoch_that_ends_below_a_zxid(last_zxids, zxid, after):
     omitting = [epoch for epoch, last in last_zxids.items() if epoch > max(zxid >> 32, after) and last < zxid]

@@ -105,6 +105,7 @@ def full_disk():
     return validate(FULL_DISK)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("release", "expected"), [("3.8.0", "reconfig-forgotten"), ("3.4.14", None)])
 def test_split_brain_names_its_bug_only_for_an_affected_release(full_disk, release, expected):
     incident = replace(
@@ -113,12 +114,14 @@ def test_split_brain_names_its_bug_only_for_an_affected_release(full_disk, relea
     assert collect_bugs({1: [release]}).revise_incident(incident).split_brain.known_bug == expected
 
 
+@pytest.mark.slow
 def test_loss_after_a_full_disk_on_3_9_5_is_blamed_on_the_failed_write(full_disk):
     assert (full_disk.status, full_disk.lost.ranges) == (Status.DATA_LOSS, ((ONE + 0x29, ONE + 0x6D),))
     assert full_disk.first.known_bug == full_disk.lost_commit.known_bug == FAILED_WRITE
     assert EARLY_ACK not in {finding.known_bug for finding in full_disk.findings}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("release", "expected"), [("3.8.0", EARLY_ACK), ("3.9.5", None)])
 def test_lost_acknowledged_history_is_reported_with_or_without_a_bug(release, expected):
     story = Story()

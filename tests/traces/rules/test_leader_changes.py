@@ -42,6 +42,7 @@ def format_screen(outcome):
     return " ".join(describe_outcome(outcome))
 
 
+@pytest.mark.slow
 def test_a_full_restart_leaves_only_its_own_change_undecided(recordings, tmp_path, capsys):
     """Five leader changes under ClickHouse. All servers were stopped before epoch 5."""
     report, page = tmp_path / "report.json", tmp_path / "report.html"
@@ -67,6 +68,7 @@ def test_a_full_restart_leaves_only_its_own_change_undecided(recordings, tmp_pat
         assert "undecided: all servers restarted before epoch 5" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "verdicts"),
     [("no-logs-started", {3: "undecided"}), ("no-logs-failover", {3: "undecided", 4: "holds"})],
@@ -78,6 +80,7 @@ def test_a_start_without_transaction_logs_is_a_suspected_loss(recordings, name, 
     assert (list_verdicts(outcome), outcome.holds("P1s")) == (verdicts, False)
 
 
+@pytest.mark.slow
 def test_transaction_logs_that_were_not_copied_are_no_suspected_loss(recordings, tmp_path):
     folder = shutil.copytree(recordings / "restart-then-failover", tmp_path / "r")
     for logs in {log.parents[1] for log in folder.glob("**/version-2/log.*")}:
@@ -86,6 +89,7 @@ def test_transaction_logs_that_were_not_copied_are_no_suspected_loss(recordings,
     assert (outcome.status, outcome.unchecked_guarantees[0].missing.transaction_logs) == ("healthy", ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["earlier-probe", "set-aside-all-failover"])
 def test_an_earlier_probe_or_copy_shows_which_change_lost_the_writes(recordings, name):
     outcome = validate(recordings / name)
@@ -93,6 +97,7 @@ def test_an_earlier_probe_or_copy_shows_which_change_lost_the_writes(recordings,
     assert "holds" not in list_verdicts(outcome).values()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("size", "witnesses", "verdict"),
     [
@@ -118,6 +123,7 @@ def test_a_change_holds_if_every_quorum_has_a_server_that_voted_before_it_restar
     assert outcome.holds("P1s") == (verdict == "holds")
 
 
+@pytest.mark.slow
 def test_a_vote_is_no_bound_if_its_server_serves_that_epoch_again(tmp_path):
     ensemble = serve()
     ensemble.look(1, 2)
@@ -133,6 +139,7 @@ def test_a_vote_is_no_bound_if_its_server_serves_that_epoch_again(tmp_path):
     assert list_verdicts(outcome) == {2: "undecided"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restarted", [(1, 2, 3), (2, 3)])
 def test_an_undecided_change_prevents_a_pass_only_if_all_servers_had_stopped(restarted, tmp_path):
     ensemble = serve()
@@ -153,6 +160,8 @@ def test_an_undecided_change_prevents_a_pass_only_if_all_servers_had_stopped(res
     assert " 1 of 2 leader changes" in format_screen(outcome)
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("archives-rolling-restart", "one folder-rolling-restart")
 @pytest.mark.parametrize("name", ["full-restart", "rolling-restart"])
 @pytest.mark.parametrize("form", ["folders", "archives", "one folder"])
 def test_two_archives_confirm_that_the_commits_survived_a_restart(recordings, name, form, tmp_path):
@@ -170,6 +179,7 @@ def test_two_archives_confirm_that_the_commits_survived_a_restart(recordings, na
     assert outcome.incident.leader == validate(recordings / name / "after").incident.leader
 
 
+@pytest.mark.slow
 def test_an_archive_shows_a_loss_that_the_later_files_hide(recordings):
     """All servers were wiped, and wrote more than before in the same epoch."""
     assert validate(recordings / "wiped/after").status == "healthy"
@@ -177,6 +187,7 @@ def test_an_archive_shows_a_loss_that_the_later_files_hide(recordings):
     assert (outcome.status, outcome.earlier_archive.verdict) == ("violation", "lost")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "removed",
     [
@@ -193,6 +204,7 @@ def test_survival_needs_the_disks_of_both_archives(recordings, removed, tmp_path
     assert validate([folder / "before", folder / "after"]).earlier_archive.verdict == "undecided"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "status", "verdict"),
     [
@@ -219,6 +231,7 @@ def test_survival_needs_the_trees_too(recordings, name, status, verdict, capsys)
     assert "Archive:" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_an_undecided_archive_is_no_pass(recordings):
     """All servers were restored, and purged their logs. Later writes hide the loss, and a rolling restart follows."""
     outcome = validate([recordings / "purged-restore/before", recordings / "purged-restore/after"])
@@ -227,6 +240,7 @@ def test_an_undecided_archive_is_no_pass(recordings):
     assert "The earlier archive's commits are not confirmed" in format_screen(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["hidden-epoch", "returned-write"])
 def test_a_quorum_whose_logs_begin_later_may_hide_an_epoch(recordings, name):
     """While leader 3 was frozen, the others established epoch 2. They were wiped or restored, and 3 led it again."""
@@ -234,6 +248,7 @@ def test_a_quorum_whose_logs_begin_later_may_hide_an_epoch(recordings, name):
     assert list_verdicts(outcome) == list_verdicts(outcome, "P2") == {2: "undecided"}
 
 
+@pytest.mark.slow
 def test_a_replay_of_too_few_transactions_is_a_gap(recordings):
     """Without digests, server 3 started from an old snapshot after a purge. Its tree then replaced the others."""
     outcome = validate(recordings / "short-replay/after")
@@ -242,17 +257,20 @@ def test_a_replay_of_too_few_transactions_is_a_gap(recordings):
     assert "lacks at least 74 of the transactions" in outcome.problems[0].detail
 
 
+@pytest.mark.slow
 def test_a_server_that_ran_alone_may_have_committed_all_that_it_has(recordings):
     """Its list was cut to itself, the others kept theirs, and it was then restored from a backup of its epoch."""
     archive = validate([recordings / "ran-alone/before", recordings / "ran-alone/after"]).earlier_archive
     assert (archive.verdict, archive.zxid) == ("lost", TWO + 0x22)
 
 
+@pytest.mark.slow
 def test_archives_may_be_named_by_any_path(recordings, monkeypatch):
     monkeypatch.chdir(recordings / "full-restart")
     assert validate(["./before/", "..//full-restart/after"]).earlier_archive.verdict == "survived"
 
 
+@pytest.mark.slow
 def test_later_probes_alone_are_a_part_of_the_recording(recordings, tmp_path):
     for probe in (recordings / "full-restart/after").glob("*/srvr.txt"):
         (tmp_path / probe.parent.name).mkdir()
@@ -263,16 +281,19 @@ def test_later_probes_alone_are_a_part_of_the_recording(recordings, tmp_path):
     assert (outcome.status, outcome.earlier_archive, len(outcome.leader_changes)) == ("healthy", None, 2)
 
 
+@pytest.mark.slow
 def test_three_archives_are_an_error(recordings):
     with pytest.raises(UsageError, match="several recordings"):
         validate([recordings / "purged/before", recordings / "purged/after", recordings / "stopped/before"])
 
 
+@pytest.mark.slow
 def test_archives_of_two_ensembles_are_not_compared(recordings):
     with pytest.raises(UsageError, match="several recordings"):
         validate([recordings / "full-restart/before", recordings / "wiped/after"])
 
 
+@pytest.mark.slow
 def test_the_name_of_an_earlier_archive_is_redacted(recordings, tmp_path, capsys):
     folder = shutil.copytree(recordings / "full-restart/before", tmp_path / "secret-name")
     inputs, report = [str(folder), str(recordings / "full-restart/after")], tmp_path / "report.json"
@@ -281,6 +302,7 @@ def test_the_name_of_an_earlier_archive_is_redacted(recordings, tmp_path, capsys
     assert "secret" not in capsys.readouterr().out + report.read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("removed", ["log.*", "*"])
 def test_servers_whose_files_were_deleted_must_keep_running(recordings, removed, tmp_path):
     folder = shutil.copytree(recordings / "rolling-restart/before", tmp_path / "r")
@@ -291,6 +313,7 @@ def test_servers_whose_files_were_deleted_must_keep_running(recordings, removed,
     assert (outcome.status, outcome.advice.kind) == ("inconclusive", AdviceKind.KEEP_RUNNING)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["admin-restore", "admin-restore-moved"])
 def test_an_election_after_the_admin_command_restore_is_data_loss(recordings, name):
     """Ten creates followed the restore. In the second recording, the files had been moved away before it."""
@@ -300,6 +323,7 @@ def test_an_election_after_the_admin_command_restore_is_data_loss(recordings, na
     assert "after the admin command `restore`, server 2 won an election" in format_screen(outcome)
 
 
+@pytest.mark.slow
 def test_the_loss_after_a_restore_shows_without_its_log_line(recordings, tmp_path):
     folder = shutil.copytree(recordings / "admin-restore", tmp_path / "r")
     for log in folder.glob("*/zookeeper.log"):
@@ -308,6 +332,7 @@ def test_the_loss_after_a_restore_shows_without_its_log_line(recordings, tmp_pat
     assert (outcome.lost.ranges, outcome.violates("P2")) == (((ONE + 5, ONE + 20),), False)
 
 
+@pytest.mark.slow
 def test_a_restore_is_a_warning_until_the_next_election(recordings, tmp_path):
     for log in (recordings / "admin-restore").glob("*/zookeeper.log"):
         (tmp_path / log.parent.name).mkdir()
@@ -318,6 +343,7 @@ def test_a_restore_is_a_warning_until_the_next_election(recordings, tmp_path):
     assert "the next election drops every write" in format_screen(outcome)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "gap"),
     [
@@ -344,6 +370,7 @@ def test_every_command_names_the_settings_that_the_model_lacks(recordings, line,
         assert ("readonlymode.enabled=true, which can break UncommittedDiscarded" in screen) == has_logs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reconfigurations", [0, 1])
 def test_a_check_without_reconfigurations_says_if_the_file_enables_them(reconfigurations, tmp_path):
     servers = "".join(f"server.{sid}=zk{sid}:2888:3888\n" for sid in (1, 2, 3))
@@ -361,12 +388,14 @@ def test_the_manual_lists_every_setting():
         assert row.lower() in manual.lower()
 
 
+@pytest.mark.slow
 def test_a_leader_that_a_reconfiguration_designates_does_not_start_from_its_old_vote(recordings):
     """Five voters were reduced to server 3, which had last voted with an empty disk. Others lost their logs later."""
     outcome = validate(recordings / "designated-leader")
     assert (outcome.status, outcome.findings) == ("healthy", ())
 
 
+@pytest.mark.slow
 def test_a_reused_epoch_number_does_not_show_the_configuration(recordings):
     """Two reconfigurations left the voters 1 and 5. Both were wiped, and established epoch 1 again."""
     outcome = validate(recordings / "reconfigured-and-wiped")
@@ -381,10 +410,12 @@ def test_the_released_names_of_the_reasons_remain():
     )
 
 
+@pytest.mark.slow
 def test_a_log_may_begin_within_a_crash_loop(recordings):
     assert validate(recordings / "begins-in-crash-loop").incident.leader == 3
 
 
+@pytest.mark.slow
 def test_a_followers_log_of_an_epoch_is_no_trace_of_its_leader(recordings):
     """Both voters were restored before epoch 2, while a removed server ran on. The leader's log begins later."""
     outcome = validate(recordings / "restored-beside-removed")

@@ -106,6 +106,8 @@ AFFECTED = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("unlink")
 @pytest.mark.parametrize("defect", FAULTS)
 def test_each_defect_has_its_releases(defect, tmp_path):
     History(defect).write(tmp_path)
@@ -116,6 +118,7 @@ def test_each_defect_has_its_releases(defect, tmp_path):
         assert recovery.starts == (recovery.faults.failed_at is None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", FAULTS)
 def test_python_readers_find_the_same_faults(defect, tmp_path, monkeypatch):
     monkeypatch.setattr(native, "IS_AVAILABLE", False)
@@ -131,6 +134,7 @@ def test_a_later_deletion_ends_the_risk(tmp_path):
     assert (outcome.status, outcome.recoveries[0].reason) == (Status.HEALTHY, "")
 
 
+@pytest.mark.slow
 def test_a_deleted_child_from_create2_leaves_a_low_cversion(tmp_path):
     history = History("unlink", kind="create2")
     for path in ("/secret/c/d", "/secret/c"):
@@ -139,6 +143,7 @@ def test_a_deleted_child_from_create2_leaves_a_low_cversion(tmp_path):
     assert (recovery.faults, recovery.repair) == (LoadFaults(low_cversion=("/secret",)), (FUZZY,))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("has_digests", "oldest"), [(True, "3.6.0"), (False, "3.4.9")])
 def test_an_unknown_release_has_the_faults_of_all_that_wrote_such_files(has_digests, oldest, tmp_path):
     outcome = validate(History("break", has_digests=has_digests).write(tmp_path))
@@ -147,6 +152,7 @@ def test_an_unknown_release_has_the_faults_of_all_that_wrote_such_files(has_dige
     assert (recovery.faulty_releases[0], recovery.faulty_releases[-1]) == (oldest, "3.9.6")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", FAULTS)
 def test_a_serving_ensemble_at_risk_is_healthy_with_a_warning(defect, tmp_path, capsys):
     folder = write_ensemble(tmp_path, History(defect), outages.serving())
@@ -159,6 +165,7 @@ def test_a_serving_ensemble_at_risk_is_healthy_with_a_warning(defect, tmp_path, 
     assert validate(folder).advice is None
 
 
+@pytest.mark.slow
 def test_the_gate_passes_and_reports_the_warning(tmp_path, monkeypatch, capsys):
     write_ensemble(tmp_path, History("unlink"), outages.serving())
     monkeypatch.chdir(tmp_path)
@@ -173,6 +180,7 @@ def test_the_gate_passes_and_reports_the_warning(tmp_path, monkeypatch, capsys):
         )
 
 
+@pytest.mark.slow
 def test_redaction_covers_the_paths(tmp_path, capsys):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving())
     (folder / "s2/version-2" / FUZZY).rename(folder / "s2/version-2" / f"{FUZZY}.bak")
@@ -182,6 +190,7 @@ def test_redaction_covers_the_paths(tmp_path, capsys):
     assert "secret" not in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("own", "others"), [("3.9.3", "3.9.5"), ("3.9.5", "3.9.3")])
 def test_each_server_has_the_loader_of_its_own_release(own, others, tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), (others, own, others))
@@ -189,6 +198,7 @@ def test_each_server_has_the_loader_of_its_own_release(own, others, tmp_path):
     assert bool(validate(folder, release=others).recoveries[1].faults) == (others == "3.9.5")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", FAULTS)
 def test_a_stopped_server_gets_the_repair_before_its_start(defect, tmp_path):
     outcome = validate(write_ensemble(tmp_path, History(defect)), release="3.9.5")
@@ -219,11 +229,13 @@ def test_no_repair_unless_an_older_snapshot_gives_the_same_tree(change, tmp_path
     assert (recovery.faults, recovery.repair) == (FAULTS["unlink"], ())
 
 
+@pytest.mark.slow
 def test_a_repair_also_covers_the_faults_behind_a_damaged_file(tmp_path):
     write_file(History("break").write(tmp_path), "log.100000099", b"")
     assert validate(tmp_path, release="3.8.0").recoveries[0].repair == ("log.100000099", FUZZY)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", FAULTS)
 def test_check_restart_passes_only_without_the_faulty_snapshot(defect, tmp_path):
     folder = write_ensemble(tmp_path, History(defect))
@@ -235,6 +247,7 @@ def test_check_restart_passes_only_without_the_faulty_snapshot(defect, tmp_path)
     assert "the build has no backports" in repaired.assumptions
 
 
+@pytest.mark.slow
 def test_check_restart_answers_for_an_upgrade(tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), ("3.8.4",) * 3)
     assert check_restart(folder).verdict == "holds"
@@ -242,6 +255,7 @@ def test_check_restart_answers_for_an_upgrade(tmp_path):
     assert [(each.kind, each.servers) for each in upgrade.doubts] == [(DoubtKind.FAULTY_START, (2,))]
 
 
+@pytest.mark.slow
 def test_check_restart_judges_a_backup_and_refuses_an_unconfirmed_repair(tmp_path):
     history = History("unlink")
     folder = write_ensemble(tmp_path, history)
@@ -254,6 +268,7 @@ def test_check_restart_judges_a_backup_and_refuses_an_unconfirmed_repair(tmp_pat
         check_restart(folder, release="3.9.5", repair=2)
 
 
+@pytest.mark.slow
 def test_a_logged_acl_failure_shows_a_backport(tmp_path):
     logs = fail_second("java.lang.RuntimeException: Failed to fetch acls for 32")
     folder = write_ensemble(tmp_path, History("fail"), logs, ("3.8.0",) * 3)
@@ -264,6 +279,7 @@ def test_a_logged_acl_failure_shows_a_backport(tmp_path):
     assert check_restart(folder, release="3.8.3").verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("error", "failure"),
     [
@@ -279,6 +295,7 @@ def test_a_logged_failure_to_load_outranks_the_prediction(error, failure, tmp_pa
     assert check_restart(folder).verdict == ("incomplete" if failure else "holds")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", ["unlink", "break"])
 @pytest.mark.parametrize("variation", ["as logged", "no line on loading", "a snapshot in progress"])
 def test_a_server_that_has_loaded_the_snapshot_has_diverged(defect, variation, tmp_path):
@@ -346,6 +363,7 @@ def shorten_log(history, home, last):
     history.write_log(home, [zxid for zxid in history.records if zxid <= last])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("defect", ["unlink", "break"])
 def test_the_diff_after_a_short_log_is_replayed_too(defect, tmp_path):
     folder = write_ensemble(tmp_path, history := History(defect))
@@ -354,6 +372,7 @@ def test_the_diff_after_a_short_log_is_replayed_too(defect, tmp_path):
     assert (result.verdict, result.restart.disks[1].faults) == ("incomplete", FAULTS[defect])
 
 
+@pytest.mark.slow
 def test_a_truncation_may_restore_a_risk(tmp_path):
     folder = write_ensemble(tmp_path, history := History("unlink"))
     for path in ("/secret/c/d", "/secret/c"):
@@ -362,6 +381,7 @@ def test_a_truncation_may_restore_a_risk(tmp_path):
     assert check_restart(folder, release="3.9.5").restart.disks[1].faults == FAULTS["unlink"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_digests", [True, False])
 def test_a_log_that_was_copied_before_its_snapshot_ended_shows_no_fault(has_digests, tmp_path):
     history = History("fail", has_digests=has_digests)
@@ -371,6 +391,7 @@ def test_a_log_that_was_copied_before_its_snapshot_ended_shows_no_fault(has_dige
     assert (outcome.status, outcome.recoveries[1].reason) == (Status.HEALTHY, "")
 
 
+@pytest.mark.slow
 def test_a_backport_counts_for_all_servers_of_that_release(tmp_path):
     logs = fail_second("java.lang.RuntimeException: Failed to fetch acls for 32")
     folder = write_ensemble(tmp_path, history := History("fail"), logs, ("3.8.0", "3.8.0", "3.8.1"))
@@ -379,6 +400,7 @@ def test_a_backport_counts_for_all_servers_of_that_release(tmp_path):
     assert [each.starts for each in validate(folder).recoveries] == [False, False, True]
 
 
+@pytest.mark.slow
 def test_a_server_does_not_take_the_release_of_the_others(tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), ("3.8.4", "unknown", "3.8.4"))
     assert validate(folder).recoveries[1].faulty_releases == (
@@ -391,6 +413,7 @@ def test_a_server_does_not_take_the_release_of_the_others(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_check_restart_takes_the_release_from_a_probe(tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), ("3.8.4",) * 3)
     (folder / "s2/srvr.txt").write_text(
@@ -399,6 +422,7 @@ def test_check_restart_takes_the_release_from_a_probe(tmp_path):
     assert check_restart(folder).restart.disks[1].faults == FAULTS["unlink"]
 
 
+@pytest.mark.slow
 def test_check_restart_does_not_pass_stored_damage(tmp_path):
     folder = write_ensemble(tmp_path, history := History("unlink"))
     for path in FAULTS["unlink"].unlisted:
@@ -410,6 +434,7 @@ def test_check_restart_does_not_pass_stored_damage(tmp_path):
     assert [(each.kind, each.servers) for each in doubts] == [(DoubtKind.DAMAGED_TREE, (1, 2, 3))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_lost", [True, False])
 def test_the_other_logs_show_the_cause_of_a_loss_in_a_snap(has_lost, tmp_path):
     history, logs = History("unlink"), outages.serving()
@@ -427,6 +452,7 @@ def test_the_other_logs_show_the_cause_of_a_loss_in_a_snap(has_lost, tmp_path):
     assert validate(folder).recoveries[1].damage == LoadFaults(unlisted=lost)
 
 
+@pytest.mark.slow
 def test_a_snapshot_that_was_set_aside_is_not_loaded(tmp_path):
     history = History("unlink")
     folder = write_ensemble(tmp_path, history, restart_second(outages.serving(), history.zxid))
@@ -435,6 +461,7 @@ def test_a_snapshot_that_was_set_aside_is_not_loaded(tmp_path):
     assert (outcome.status, outcome.recoveries[1].snapshot) == (Status.HEALTHY, "snapshot.0")
 
 
+@pytest.mark.slow
 def test_recording_of_an_unlinked_child():
     recording = RECORDINGS / "unlinked-child.tar.gz"
     result = check_restart(recording, release="3.9.5")
@@ -443,6 +470,7 @@ def test_recording_of_an_unlinked_child():
     assert check_restart(recording, release="3.8.0").verdict == "holds"
 
 
+@pytest.mark.slow
 def test_recording_of_unloadable_acls():
     outcome = validate(RECORDINGS / "unloadable-acl.tar.gz")
     assert [(each.starts, each.is_only_at_risk) for each in outcome.recoveries] == [

@@ -61,6 +61,7 @@ def list_suspects(logs, folder):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("when", "zxid", "suspects"),
     [("during", 23, []), ("after", 21, []), ("after", 22, [1]), ("during an unfinished one", 21, [1])],
@@ -85,6 +86,7 @@ def test_a_recovery_refutes_a_mismatch_if_later_transactions_match(last, is_in_s
     assert list_suspects(logs, tmp_path) == suspects
 
 
+@pytest.mark.slow
 def test_a_recovery_refutes_a_mismatch_in_a_log_that_begins_with_it(tmp_path):
     logs = serving(ONE + 1)
     restart(
@@ -163,6 +165,7 @@ def test_a_write_does_not_clear_the_recovery_of_a_server_that_may_lead(
     assert statuses == ([status] if status else [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("has_earlier", "suspects"), [(False, []), (True, [1])])
 def test_a_recovery_that_fails_neither_raises_nor_refutes_a_suspicion(has_earlier, suspects, tmp_path):
     log = (logs := serving(ONE + 1))[1]
@@ -174,6 +177,7 @@ def test_a_recovery_that_fails_neither_raises_nor_refutes_a_suspicion(has_earlie
     assert list_suspects(logs, tmp_path) == suspects
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("disabled_on", "suspects"), [(None, []), (1, [1]), (2, [1]), (3, [])])
 def test_silence_refutes_nothing_if_the_server_or_its_leader_has_no_digests(disabled_on, suspects, tmp_path):
     """With ``zookeeper.digest.enabled=false``, the digest of a loaded tree is 0."""
@@ -185,6 +189,7 @@ def test_silence_refutes_nothing_if_the_server_or_its_leader_has_no_digests(disa
     assert list_suspects(logs, tmp_path) == suspects
 
 
+@pytest.mark.slow
 def test_a_leader_does_not_refute_its_mismatch_with_its_own_digests(tmp_path):
     logs = serving(ONE + 1)
     mismatch(logs[1], ONE + 5)
@@ -193,6 +198,7 @@ def test_a_leader_does_not_refute_its_mismatch_with_its_own_digests(tmp_path):
     assert list_suspects(logs, tmp_path) == [1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("is_passed_on", "suspects"), [(True, [1]), (False, [])])
 def test_a_snap_passes_on_the_suspicion_of_its_leader(is_passed_on, suspects, tmp_path):
     """Server 1 leads with a wrong tree. It later gets a SNAP from server 2, which may have got that tree."""
@@ -209,6 +215,7 @@ def test_a_snap_passes_on_the_suspicion_of_its_leader(is_passed_on, suspects, tm
     assert [sid for sid in list_suspects(logs, tmp_path) if sid == 1] == suspects
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("snapshot", "has_digests", "has_led", "is_warn", "status"),
     [
@@ -254,6 +261,7 @@ def test_a_standalone_server_does_not_refute_its_mismatch_with_its_own_digests(t
     assert validate(tmp_path).status is Status.DIVERGED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["routine-snap", "plain-restart"])
 @pytest.mark.parametrize("has_disks", [True, False])
 def test_routine_restarts_of_real_servers_are_healthy(name, has_disks, tmp_path):

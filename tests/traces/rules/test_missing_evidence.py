@@ -62,12 +62,14 @@ def replace_in_file(path: Path, old: str, new: str) -> None:
     path.write_text(text.replace(old, new))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HEALTHY)
 def test_maintenance_is_healthy(name: str, cases: Path) -> None:
     outcome = validate(cases / name)
     assert (outcome.status, outcome.findings) == (Status.HEALTHY, ())
 
 
+@pytest.mark.slow
 def test_final_server_list_is_not_applied_to_earlier_elections(cases: Path) -> None:
     outcome = validate(cases / "grown-3-to-5")
     skipped = {check.property_name: check.reason for check in list_skipped_checks(outcome)}
@@ -76,12 +78,14 @@ def test_final_server_list_is_not_applied_to_earlier_elections(cases: Path) -> N
     assert (verdicts["ActivationSupport"], verdicts["Leadership2"]) == ("not decidable", "holds")
 
 
+@pytest.mark.slow
 def test_final_server_list_applies_to_a_leader_that_knows_all_its_voters(cases: Path) -> None:
     log = cases / "grown-3-to-5" / "zk5" / "zookeeper.log"
     log.write_text(re.sub(r"sids: \[\[.*\]\]", "sids: [[4, 5]]", log.read_text()))
     assert validate(cases / "grown-3-to-5").violates("ActivationSupport")
 
 
+@pytest.mark.slow
 def test_earlier_server_list_does_not_excuse_a_leader_without_followers(cases: Path) -> None:
     replace_in_file(cases / "grown-3-to-5" / "zk3" / "zookeeper.log", "[[2, 3]]", "[[3]]")
     assert validate(cases / "grown-3-to-5").violates("ActivationSupport")
@@ -112,6 +116,7 @@ def test_server_may_ignore_the_votes_for_a_candidate_outside_its_earlier_list(
     assert skipped == ([] if knows_candidate else [DifferentServerList(4, frozenset({1, 2, 3, 4}))])
 
 
+@pytest.mark.slow
 def test_servers_outside_the_final_list_may_have_voted_earlier(cases: Path) -> None:
     """Epoch 2 is established by five voters, of which the final list has three."""
     folder = cases / "grown-3-to-5"
@@ -122,6 +127,7 @@ def test_servers_outside_the_final_list_may_have_voted_earlier(cases: Path) -> N
     assert validate(folder).findings == ()
 
 
+@pytest.mark.slow
 def test_servers_keep_a_removed_voter_until_they_restart(cases: Path) -> None:
     folder = cases / "grown-3-to-5"
     for sid in (1, 2, 3, 5):
@@ -131,21 +137,25 @@ def test_servers_keep_a_removed_voter_until_they_restart(cases: Path) -> None:
     assert (recording.conflict_kind, recording.members.voters) == (None, (1, 2, 3, 4, 5))
 
 
+@pytest.mark.slow
 def test_infers_observer_from_its_log(cases: Path) -> None:
     members = open_recording([str(cases / "observer-no-config")]).members
     assert (members.voters, members.recorded_observers) == ((1, 2, 3), (4,))
 
 
+@pytest.mark.slow
 def test_summary_does_not_call_an_observer_a_follower(cases: Path) -> None:
     summary = "\n".join(describe_incident(validate(cases / "observer-no-config")))
     assert re.search(r"followers [123] and [123]; observer 4", summary)
 
 
+@pytest.mark.slow
 def test_names_missing_rotated_file(cases: Path) -> None:
     folder = cases / "rotation-gap"
     assert f"{folder}/zk2/zookeeper.log.2 is missing" in validate(folder).remarks
 
 
+@pytest.mark.slow
 def test_redacts_name_of_missing_file(cases: Path) -> None:
     for path in (cases / "rotation-gap").glob("*/zookeeper.log*"):
         path.rename(path.with_name(path.name.replace("zookeeper", "zookeeper-secret")))
@@ -155,6 +165,7 @@ def test_redacts_name_of_missing_file(cases: Path) -> None:
     assert [text for text in texts if "secret" in text or "rotation-gap" in text] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("previous", ["zookeeper.previous.log", "old-pod/zookeeper.log"])
 def test_previous_log_precedes_current_log(previous: str, cases: Path) -> None:
     folder = cases / "grown-3-to-5"
@@ -170,6 +181,7 @@ def test_previous_log_precedes_current_log(previous: str, cases: Path) -> None:
     assert (split.status, split.tracks) == (Status.HEALTHY, whole.tracks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_config", [True, False])
 def test_oracle_makes_quorums_inconclusive(has_config: bool, cases: Path) -> None:  # noqa: FBT001 - a test parameter
     if not has_config:
@@ -179,12 +191,14 @@ def test_oracle_makes_quorums_inconclusive(has_config: bool, cases: Path) -> Non
     assert {finding.doubt_reason for finding in outcome.findings} == {OracleQuorum()}
 
 
+@pytest.mark.slow
 def test_pair_of_voters_without_oracle_needs_both(cases: Path) -> None:
     for path in (cases / "oracle").glob("*/zoo.cfg"):
         replace_in_file(path, "oraclePath=oracle\n", "")
     assert validate(cases / "oracle").violates("ActivationSupport")
 
 
+@pytest.mark.slow
 def test_time_zones_do_not_hide_an_unmatched_synchronization(cases: Path) -> None:
     """The logs of servers 2 and 3 are five and a half hours apart."""
     log = cases / "observer-no-config" / "zk2" / "zookeeper.log"
@@ -252,6 +266,7 @@ def assert_degraded_copy_has_no_violation(recording: Path, seed: int, scratch: P
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("1")
 @pytest.mark.parametrize("batch", range(8))
 def test_degraded_logs_have_no_violation(batch: int, cases: Path, tmp_path: Path) -> None:
     for name in HEALTHY:
@@ -260,6 +275,7 @@ def test_degraded_logs_have_no_violation(batch: int, cases: Path, tmp_path: Path
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("3")
 @pytest.mark.parametrize("seed", range(5))
 def test_degraded_recordings_of_faults_have_no_violation(seed: int, tmp_path: Path) -> None:
     """These recordings also have TRACE logs, disks, captures and client histories."""

@@ -14,6 +14,8 @@ import pytest
 from zabcheck import validate
 from zabcheck.traces.results.details.doubts import UnrecordedProcess
 
+pytestmark = pytest.mark.slow
+
 ARCHIVE = Path(__file__).parents[2] / "data" / "mixed.tar.xz"
 EVENTS = "data/recording/events-00000001.jsonl"
 LOGS = [

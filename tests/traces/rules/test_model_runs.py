@@ -16,6 +16,8 @@ from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.traces.results.details.kinds import FindingKind
 
+pytestmark = pytest.mark.slow
+
 STEPS = 120
 # Releases with the same switches have the same runs, so the latest one stands for them all.
 DISTINCT_RELEASES = list({switches: release for release, switches in RELEASE_SWITCHES.items()}.values())
@@ -32,7 +34,7 @@ FAULTS: dict[str, dict[str, Any]] = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("3.8.4", "3.8.7")
 @pytest.mark.parametrize("release", DISTINCT_RELEASES)
 def test_rules_accept_every_release_with_every_fault(release: str) -> None:
     """The rules find no violation in a random run, unless the model considers the run unsafe."""

@@ -79,6 +79,17 @@ def test_unmutated_recordings_conform(recordings: list[Path]) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases(
+    "record-changed",
+    "proposals-turned",
+    "commit-skipped",
+    "proposal-skipped",
+    "commit-of-what-was-not-proposed",
+    "applied-in-another-order",
+    "events-lost",
+    "tracks-begin-later",
+    "acknowledgement-of-the-next-instead",
+)
 @pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda m: m.name)
 def test_first_mutant_gets_allowed_verdict(
     mutation: Mutation, recordings: list[Path], tmp_path: Path

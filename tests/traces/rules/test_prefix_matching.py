@@ -1,6 +1,7 @@
 """The matching of synchronizations to decisions, compared with networkx and with a scan of all decisions."""
 
 import networkx as nx
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -27,6 +28,7 @@ def test_matches_each_sync_with_a_distinct_decision():
     assert len(match([[0, 1], [1, 2], [0, 1]])) == 3
 
 
+@pytest.mark.slow
 @given(st.randoms(use_true_random=True))
 def test_matching_is_maximum(random):
     lists = [random.sample(range(8), 5) for _ in range(4)]
@@ -49,6 +51,7 @@ def test_matching_is_maximum(random):
     )
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.tuples(ZXIDS, ZXIDS, ZXIDS, ZXIDS), min_size=3),
     st.sampled_from(["diff", "trunc", "snap"]),

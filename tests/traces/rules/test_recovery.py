@@ -89,6 +89,7 @@ HARMLESS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HARMLESS)
 def test_damage_that_does_not_affect_recovery_is_healthy(name, tmp_path):
     outcome = validate(write_ensemble(tmp_path, HARMLESS[name]), release="3.8.0")
@@ -186,6 +187,7 @@ SCREENS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCREENS)
 def test_first_screen_names_the_file(name, tmp_path, capsys, monkeypatch, golden):
     changes, release, code = SCREENS[name]
@@ -195,6 +197,7 @@ def test_first_screen_names_the_file(name, tmp_path, capsys, monkeypatch, golden
     golden(re.split(r"  (?:Guarantee|Trees):", capsys.readouterr().out)[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--redact"]], ids=["plain", "redacted"])
 def test_json_and_exported_events_have_the_prediction(options, tmp_path):
     folder = write_ensemble(tmp_path / "payroll", SCREENS["ignored records"][0], FAILURES["empty epoch"][0])
@@ -208,6 +211,7 @@ def test_json_and_exported_events_have_the_prediction(options, tmp_path):
     assert ("payroll" in events.read_text()) == (not options)
 
 
+@pytest.mark.slow
 def test_serving_server_with_a_damaged_directory_is_inconclusive(tmp_path):
     folder = write_ensemble(outages.save(outages.serving(), tmp_path / "logs"), FAILURES["checksum"][0])
     outcome = validate(folder)
@@ -217,12 +221,14 @@ def test_serving_server_with_a_damaged_directory_is_inconclusive(tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_unread_damage_is_not_part_of_the_incident(tmp_path):
     folder = write_ensemble(outages.save(outages.serving(), tmp_path / "logs"), HARMLESS["old log corrupt"])
     outcome = validate(folder)
     assert (outcome.status, outcome.incident.damages) == (Status.HEALTHY, ())
 
 
+@pytest.mark.slow
 def test_logs_without_their_data_dir_are_a_valid_input(tmp_path):
     only_logs = {name: None for name in FILES if not name.startswith("log.")}
     assert validate(write_ensemble(tmp_path / "all", *[only_logs] * 3)).status is Status.HEALTHY
@@ -241,6 +247,7 @@ AFTER_SNAP = IN_EPOCH_TWO | {
 ADDED_LATE = IN_EPOCH_TWO | dict.fromkeys(list(FILES)[3:]) | {"snapshot.100000009": SNAPSHOT}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("content", [SNAPSHOT[:90], None], ids=["truncated", "deleted"])
 @pytest.mark.parametrize(
     ("files", "newest"),
@@ -253,6 +260,7 @@ def test_lost_snapshot_is_no_protocol_violation(files, newest, content, tmp_path
     assert [finding.property for finding in outcome.findings if not finding.doubt_reason] == []
 
 
+@pytest.mark.slow
 def test_quorum_that_ends_before_another_log_of_its_epoch_is_not_healthy(tmp_path):
     wiped = dict.fromkeys(list(FILES)[4:])
     survivor = {"log.100000001": None, "log.100000004": None}
@@ -280,12 +288,14 @@ def list_moved_files(procedure):
     return [(each.server, each.files) for step in steps for each in step.operations]
 
 
+@pytest.mark.slow
 def test_a_repair_of_stopped_servers_is_part_of_a_plan(tmp_path):
     repair = (AdviceKind.MOVE_FILES_ASIDE, 2, ("currentEpoch",), (1, 3))
     procedure = plan_with_config(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]), [repair])
     assert (list_moved_files(procedure), procedure.source) == ([(2, ("currentEpoch",))], None)
 
 
+@pytest.mark.slow
 def test_without_a_quorum_the_longest_history_is_repaired_and_starts_first(tmp_path):
     longer = {"log.100000007": log_between(ONE + 7, ONE + 10), "log.10000000b": b""}
     procedure = plan_with_config(write_ensemble(tmp_path, EMPTY_LOG, longer))
@@ -296,6 +306,7 @@ def test_without_a_quorum_the_longest_history_is_repaired_and_starts_first(tmp_p
     assert len(procedure.start_order) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second"), [("empty epoch", "empty epoch"), ("empty last log", "checksum")]
 )

@@ -179,6 +179,7 @@ def test_legal_recording_conforms() -> None:
     assert decided >= {name for name, _, _ in VIOLATIONS}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "kind", "mutate"), VIOLATIONS)
 def test_single_change_yields_finding(name: str, kind: FindingKind, mutate: Callable[[Story], None]) -> None:
     story = legal()
@@ -223,6 +224,7 @@ def enter_round_two(story: Story, *own: tuple[int, int, int]) -> None:
         vote(story, "s2/log", 2, leader, zxid, epoch, round=2)
 
 
+@pytest.mark.slow
 def test_accepts_one_self_reply_with_previous_rounds_vote() -> None:
     new, old = (1, ONE + 2, 1), (2, 0, 0)
     for own in ((new, old), (old, new), (old, new, new)):
@@ -287,6 +289,7 @@ def test_no_guarantee_holds_after_a_wrong_synchronization() -> None:
     assert (verdicts["P1s"], verdicts["P2"]) == ("not decidable", "not decidable")
 
 
+@pytest.mark.slow
 def test_warns_that_older_copies_of_the_disks_also_lack_a_write() -> None:
     def has_warning(mutate) -> bool:
         story = legal()
@@ -397,6 +400,7 @@ def test_vote_logged_before_looking_may_be_processed() -> None:
     assert story.outcome().findings == ()
 
 
+@pytest.mark.slow
 def test_own_vote_may_be_logged_after_election_ends() -> None:
     """Server 2 joins leader 3 in round 2 before its own vote of that round is logged.
 

@@ -41,6 +41,7 @@ def write_failover(tmp_path, evidence, *, is_lost, has_digests=False):
     return tmp_path / "r"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("evidence", ["logs", "snapshot", "copy"])
 @pytest.mark.parametrize("has_digests", [False, True])
 @pytest.mark.parametrize("is_lost", [False, True])
@@ -56,6 +57,7 @@ def test_a_change_holds_only_if_the_tree_follows_from_the_older_files(
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_a_snapshot_that_no_log_continues_is_compared_by_its_stats(tmp_path, is_lost):
     folder = write_failover(tmp_path, "snapshot", is_lost=is_lost)
@@ -67,6 +69,7 @@ def test_a_snapshot_that_no_log_continues_is_compared_by_its_stats(tmp_path, is_
     assert list_kinds(validate(folder)) == [ProblemKind.TREE_REPLACED] * is_lost
 
 
+@pytest.mark.slow
 def test_an_event_file_keeps_a_replaced_tree(tmp_path):
     folder, events = write_failover(tmp_path, "logs", is_lost=True), tmp_path / "events.jsonl"
     main(["trace", str(folder), "-o", str(events)])
@@ -74,6 +77,7 @@ def test_an_event_file_keeps_a_replaced_tree(tmp_path):
     assert (list_kinds(outcome), outcome.holds("P1s")) == ([ProblemKind.TREE_REPLACED], False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_a_sound_tree_follows_from_fuzzy_snapshots_and_discarded_proposals(tmp_path, seed):
     random, leader = Random(seed), Leader(has_digests=False)
@@ -118,6 +122,7 @@ def test_an_omitted_record_may_be_a_commit_if_another_server_lost_its_logs(tmp_p
     assert suspects == [(1,)] * (last == 6)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("last", "is_suspect"), [(4, True), (5, False), (6, True)])
 def test_missing_logs_are_no_suspected_loss_if_the_end_of_their_epoch_is_logged(tmp_path, last, is_suspect):
     folder = write_start_without_logs(tmp_path, range(4, last + 1), {1: (5,), 2: (2, 5), 3: (5,)})

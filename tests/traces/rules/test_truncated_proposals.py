@@ -6,6 +6,7 @@ from tests.traces.story import ONE, Story, add_broadcast, add_election, add_sync
 from zabcheck.traces.event import Committed, Logged, Proposed, SyncInputs, SyncReceived
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("then", [None, Logged, Committed])
 def test_truncated_copy_proves_no_commit(then):
     """Servers 1 and 3 log the second proposal, but epoch 2 starts without it."""

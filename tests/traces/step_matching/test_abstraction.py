@@ -16,6 +16,8 @@ from zabcheck.checker import Limits, Model, choose, ignored, require, require_bo
 from zabcheck.traces.step_matching import abstraction, log_validation
 from zabcheck.traces.step_matching.search import DovetailingSearch
 
+pytestmark = pytest.mark.slow
+
 FIRST_SEED = int(os.environ.get("ZABCHECK_SEED", "0"))
 CLIENTS = 16
 
@@ -159,7 +161,14 @@ def build_stale_read(seen):
     return [*lines, *complete(last, 3, 3), *complete(last, 0, 0), *complete(last, None, seen)]
 
 
-@pytest.mark.parametrize("step", [by_choice, by_item, by_domain])
+@pytest.mark.parametrize(
+    "step",
+    [
+        by_choice,
+        pytest.param(by_item, marks=pytest.mark.long),
+        pytest.param(by_domain, marks=pytest.mark.long),
+    ],
+)
 def test_rejects_an_overwritten_value_among_unfinished_writes(validate, step):
     lines = build_stale_read(3)
     outcome = validate(step, lines, limits=Limits(states=2000))
@@ -224,8 +233,16 @@ RARE_TRACES = [
 ]
 
 
+@pytest.mark.long_cases(
+    "10-by_choice",
+    "10-by_item",
+    "10-by_domain",
+    "10-on_second_attempt",
+    "10-in_pairs",
+    "10-after_replacement",
+)
 @pytest.mark.parametrize("step", PER_KEY + WHOLE_DICT)
-@pytest.mark.parametrize("seeds", [range(2), pytest.param(range(2, 12), marks=pytest.mark.slow)], ids=len)
+@pytest.mark.parametrize("seeds", [range(2), range(2, 12)], ids=len)
 def test_blocks_no_line_that_the_exhaustive_search_matches(validate, monkeypatch, step, seeds):
     counts = Counter()
 

@@ -166,6 +166,7 @@ ARGUMENT_KEYS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "values", "is_first"), ARGUMENT_KEYS)
 def test_top_level_arguments_agree_with_brute_force(name, values, is_first):
     model = load_model(save_model(name, values, is_first=is_first))
@@ -187,6 +188,7 @@ def test_a_pass_says_that_the_node_is_no_argument_of_an_environment_step():
     assert zabcheck.validate(save("t.jsonl", line), model=str(model)).not_covered == ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["msg", "message", "level", "logger", "name", "thread", "caller", "ts", "source"]
 )
@@ -323,6 +325,8 @@ def compare_ambiguous_clocks(seed, model):
     return verdict
 
 
+@pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("seeds", [60, 250], ids=["small", "large"])
 def test_ambiguous_clocks_agree_with_brute_force(seeds):
     model = load_model(save_model())
@@ -354,6 +358,8 @@ def compare_dropped_clocks(seed, model):
     return "conforms" if is_possible else "ruled out by clocks" if by_files else "mismatch"
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("reduced first")
 @pytest.mark.parametrize("stalled_states", [-1, 5000], ids=["reduced first", "unreduced first"])
 def test_dropped_clocks_agree_with_brute_force(stalled_states, monkeypatch):
     monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", stalled_states)
@@ -361,6 +367,7 @@ def test_dropped_clocks_agree_with_brute_force(stalled_states, monkeypatch):
     assert len({compare_dropped_clocks(seed, model) for seed in range(150)}) == 4
 
 
+@pytest.mark.slow
 def test_another_clock_does_not_hide_a_faulty_vector_clock():
     lines = step("get", 1, vc=[1], vector_clock=[2]), step("put", 1, vc=[2])
     outcome = zabcheck.validate(save("t.jsonl", *lines), model=save_model())
@@ -397,13 +404,19 @@ def test_a_stale_read_that_only_concurrency_explains(clocks, keys, verdict):
     assert verdict == "conforms" or keys.get("node") == "abb" or validate("vector_clock") == "conforms"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("second", "text"),
     [
-        ([step("get", 0, ts=2)], "any interleaving of logs/b.jsonl with other files"),
-        (
+        pytest.param(
+            [step("get", 0, ts=2)],
+            "any interleaving of logs/b.jsonl with other files",
+            marks=pytest.mark.long,
+        ),
+        pytest.param(
             [step("get", 0, time=0), step("get", 0, ts=2)],
             "any interleaving of logs/b.jsonl:2 with other files",
+            marks=pytest.mark.long,
         ),
         ([step("get", 0, node=1, time=0), step("get", 0, node=2)], "times did not order the nodes within"),
     ],
@@ -428,6 +441,7 @@ def test_a_pass_names_the_lines_that_nothing_orders(second, text, capsys):
 STEP = json.dumps(step("get", 2)).encode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "is_part"),
     [
@@ -489,6 +503,8 @@ CASES = {
 }
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("one clock missing")
 @pytest.mark.parametrize("case", CASES)
 def test_entry_points_agree(case, capsys):
     name, lines, status, text = CASES[case]

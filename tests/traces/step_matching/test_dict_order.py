@@ -52,7 +52,8 @@ def check(name: str, *options: str) -> None:
     assert main(["check", save_model(), "--workers", "1", "--property", name, *options]) == 1
 
 
-@pytest.mark.parametrize("trace", ["t.jsonl", "t.itf.json"])
+@pytest.mark.slow
+@pytest.mark.parametrize("trace", [pytest.param("t.jsonl", marks=pytest.mark.long), "t.itf.json"])
 @pytest.mark.parametrize(("name", "violated"), [("first", {"first", "small"}), ("small", {"small"})])
 def test_validates_an_exported_counterexample(trace: str, name: str, violated: set[str]) -> None:
     """The search for ``small`` does not store the order, but the validation does."""
@@ -66,6 +67,7 @@ def test_validates_a_step_log(keys: tuple[int, ...], violated: set[str]) -> None
     assert find_violations("t.jsonl") == violated
 
 
+@pytest.mark.slow
 def test_replays_a_result(capsys: pytest.CaptureFixture[str]) -> None:
     check("first", "--json", "result.json")
     capsys.readouterr()

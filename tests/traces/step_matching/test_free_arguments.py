@@ -88,6 +88,7 @@ def call(action, *arguments, **keys):
     return {"action": action, "args": arguments, **keys}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "same", "other"),
     [
@@ -136,6 +137,7 @@ def test_reports_a_faulty_argument_with_its_line(line, message):
     assert message in caught.value.message
 
 
+@pytest.mark.slow
 def test_an_unlogged_action_without_a_domain_makes_a_rejection_inconclusive():
     put = call("put", 1, "k", 1)
     outcome = validate(put, logged=())
@@ -170,6 +172,7 @@ class Vote:
     voters: frozenset[Id]
 
 
+@pytest.mark.slow
 def test_converts_arguments_to_their_annotations():
     model = Model("typed", "typed arguments", Scope)
     model.initial(lambda _: Usage())
@@ -223,11 +226,13 @@ def compare_with_plain_objects(seed):
     return outcome.verdict
 
 
+@pytest.mark.slow
 def test_agrees_with_plain_objects(monkeypatch):
     monkeypatch.setattr(large_sets, "MAX_LEAF_SIZE", 2)
     assert min(Counter(map(compare_with_plain_objects, range(30))).values()) >= 10
 
 
+@pytest.mark.slow
 def test_steps_on_different_keys_are_independent(monkeypatch):
     monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", 100)
     lines = [
@@ -238,6 +243,7 @@ def test_steps_on_different_keys_are_independent(monkeypatch):
     assert outcome.match.states < 2000  # of 21**5 cuts
 
 
+@pytest.mark.slow
 def test_a_step_on_one_key_does_not_visit_the_others(monkeypatch):
     def call_operation(self, function, value, *rest):
         sizes.append(len(value) if function in dict_of.DictOf.by_member else 0)

@@ -24,6 +24,8 @@ from zabcheck.traces.step_matching import log_validation
 if TYPE_CHECKING:
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 ACTIONS, NODES, VALUES = ("put", "get", "tick"), (1, 2), range(5)
 Line = dict[str, Any]
 

@@ -95,6 +95,7 @@ def test_an_exception_in_a_step_property():
     assert (len(error.trace.run.steps), error.trace.step.arguments) == (1, {"key": "1"})
 
 
+@pytest.mark.slow
 def test_a_long_trace_keeps_its_last_steps():
     puts = MAX_TRACE_STEPS + 50
     error = fail(build_model(), puts, {"action": "get", "key": -1})

@@ -41,6 +41,7 @@ def validate(paths: Any, model: Any = MODEL, **options: Any) -> ModelTraceOutcom
     return outcome
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("label", "right", "wrong"),
     [
@@ -85,6 +86,7 @@ def test_matches_json_values(label: str, right: Any, wrong: Any) -> None:
     assert "was recorded" in rejected.findings[0].guard
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "arguments",
     [{"args": {"server": 2}}, {"args": [2]}, {"args": 2}, {"server": 2}, {"node": 2}, {"node": "2"}],
@@ -97,6 +99,7 @@ def test_reads_every_form_of_argument(arguments: dict[str, Any]) -> None:
     assert validate(save("t.jsonl", elect, WRITE)).match.next_at == "t.jsonl:2"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "message", "hint"),
     [
@@ -145,10 +148,12 @@ def test_a_trace_without_steps_is_an_error(lines: tuple[Any, ...]) -> None:
         validate(save("t.jsonl", *lines))
 
 
+@pytest.mark.slow
 def test_the_initial_state_alone_is_inconclusive() -> None:
     assert validate(save("t.jsonl", {"state": {"is_ready": False}})).status == "inconclusive"
 
 
+@pytest.mark.slow
 def test_reads_files_as_they_are_saved() -> None:
     text = f'\ufeff{json.dumps(ELECT)}\r\n\r\n{{"msg": "hello"}}\r\n{json.dumps(ELECT)}'
     Path("t.jsonl.gz").write_bytes(gzip.compress(text.encode()))
@@ -157,6 +162,7 @@ def test_reads_files_as_they_are_saved() -> None:
     assert "lines without an action were skipped: 1" in outcome.remarks
 
 
+@pytest.mark.slow
 def test_infers_only_actions_that_may_be_unlogged() -> None:
     assert validate(save("t.jsonl", WRITE)).match.inferred_steps == {"elect": 1}
     assert validate("t.jsonl", logged="elect").verdict == "violates"
@@ -210,6 +216,7 @@ def build_clock() -> Model[NoScope]:
     return model
 
 
+@pytest.mark.slow
 def test_searches_an_infinite_gap_fairly(monkeypatch: pytest.MonkeyPatch) -> None:
     # The second line matches only if the search returns to the gap before the first.
     save("t.jsonl", {"action": "look"}, {"state": {"seen": 7, "now": 40}})
@@ -222,6 +229,7 @@ def test_searches_an_infinite_gap_fairly(monkeypatch: pytest.MonkeyPatch) -> Non
     assert validate("t.jsonl", build_clock(), logged="all").verdict == "violates"
 
 
+@pytest.mark.slow
 def test_a_search_without_progress_ends_unless_it_has_a_state_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(model_trace, "process_time", itertools.count(step=25).__next__)
     save("t.jsonl", {"action": "look", "state": {"now": 1000}})
@@ -238,12 +246,14 @@ def test_a_violation_that_may_be_avoidable_is_inconclusive() -> None:
     assert "never_sees_two" in outcome.remarks[0]
 
 
+@pytest.mark.slow
 def test_a_fully_logged_trace_takes_one_state_per_step() -> None:
     lines = [{"action": "tick", "state": {"now": now}} for now in range(1, 2001)]
     outcome = validate(save("t.jsonl", *lines), build_clock())
     assert (outcome.verdict, outcome.match.states) == ("conforms", 2001)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("earlier", "later"),
     [
@@ -291,11 +301,13 @@ def save_counters() -> Model[NoScope]:
     return model
 
 
+@pytest.mark.slow
 def test_rejects_untimed_files_without_trying_every_interleaving() -> None:
     outcome = validate("logs", save_counters())
     assert (outcome.verdict, outcome.match.next_at) == ("violates", "logs/2.jsonl:30")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("level", "has_invariant", "matched", "findings"),
     [(206, False, 206, 1), (100, False, 100, 0), (206, True, 205, 1)],
@@ -340,6 +352,7 @@ def test_a_limit_does_not_blame_a_line_that_matches() -> None:
     assert (outcome.verdict, outcome.match.next_at, outcome.findings) == ("inconclusive", "t.jsonl:11", ())
 
 
+@pytest.mark.slow
 def test_reads_a_quint_trace() -> None:
     def build_state(role: str, **fields: Any) -> dict[str, Any]:
         servers = {"#map": [[{"#bigint": "2"}, {"role": {"tag": role, "value": {"#tup": []}}}]]}

@@ -154,6 +154,8 @@ def compare_with_oracle(seed):
     )
 
 
+@pytest.mark.slow
+@pytest.mark.long_except("reduced first")
 @pytest.mark.parametrize("stalled_states", [-1, 5000], ids=["reduced first", "unreduced first"])
 def test_agrees_with_all_linear_extensions(stalled_states, monkeypatch):
     monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", stalled_states)

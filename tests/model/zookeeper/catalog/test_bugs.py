@@ -21,6 +21,21 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.slow
+@pytest.mark.long_except(
+    "ZOOKEEPER-1419",
+    "ZOOKEEPER-975",
+    "ZOOKEEPER-1514",
+    "ZOOKEEPER-3769",
+    "ZOOKEEPER-335",
+    "ZOOKEEPER-3911",
+    "ZOOKEEPER-4685",
+    "ZOOKEEPER-1277",
+    "ZOOKEEPER-962",
+    "snapshot-during-shutdown",
+    "trunc-after-snap",
+    "reconfig-activated-early",
+    "reconfig-leader-removed",
+)
 @pytest.mark.parametrize("name", [bug.name for bug in BUGS])
 def test_the_printed_command_finds_the_bug(
     name: str, capsys: pytest.CaptureFixture[str], tmp_path: Path
@@ -35,6 +50,7 @@ def test_the_printed_command_finds_the_bug(
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("reconfig-stalls-election")
 @pytest.mark.parametrize(
     "name",
     [

@@ -14,6 +14,8 @@ from zabcheck.model.zookeeper.catalog.bugs import BUGS, Harm, find_bug
 from zabcheck.model.zookeeper.catalog.defects import CRASH
 from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 
+pytestmark = pytest.mark.slow
+
 SERVING = Scope(start="serving", storage="fine", discovery="coarse", crashes=0)
 UNEQUAL = replace(SERVING, start="divergent", history=2, transactions=0)
 SCOPES = {
@@ -52,7 +54,7 @@ def list_catalog_errors(scope, guarantee):
     return list_catalog_errors(bug_attribution.fix_bugs(scope, named), guarantee)
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("fixed-serving-failed-write")
 @pytest.mark.parametrize("budget", SCOPES)
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_catalog_explains_each_violation(release, budget):
@@ -61,7 +63,7 @@ def test_the_catalog_explains_each_violation(release, budget):
     assert not errors, "\n\n".join(errors)
 
 
-@pytest.mark.slow
+@pytest.mark.long_except("harm")
 @pytest.mark.parametrize(
     ("changes", "error"),
     [

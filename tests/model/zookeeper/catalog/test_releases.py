@@ -40,6 +40,7 @@ def check_release(release: str, properties: tuple[str, ...], **bounds: Any) -> A
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("ZOOKEEPER-4643")
 @pytest.mark.parametrize("name", REMIX)
 def test_3_8_0_has_each_remix_bug(name: str) -> None:
     prop, bounds = REMIX[name]
@@ -54,6 +55,7 @@ def test_3_8_0_has_each_remix_bug(name: str) -> None:
     assert result.remarks[0] == f"known bug {shortest}: {known_bug.history}"
 
 
+@pytest.mark.slow
 def test_injected_bug_is_named_whichever_property_fails(golden) -> None:
     result = check(model, {}, Options(workers=2), variant="ZOOKEEPER-4646")
     assert result.counterexample
@@ -62,6 +64,7 @@ def test_injected_bug_is_named_whichever_property_fails(golden) -> None:
     golden(result.known_bugs[0].history)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["ZOOKEEPER-3023", "ZOOKEEPER-4394"])
 def test_requested_bug_is_named_when_two_share_a_switch(bug: str) -> None:
     result = check(model, {}, Options(model.variants[bug].caught_by[:1], workers=2), variant=bug)
@@ -69,7 +72,10 @@ def test_requested_bug_is_named_when_two_share_a_switch(bug: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "bug"), [("3.4.9", "ZOOKEEPER-2355"), ("3.8.6", "ZOOKEEPER-4712")])
+@pytest.mark.parametrize(
+    ("release", "bug"),
+    [("3.4.9", "ZOOKEEPER-2355"), pytest.param("3.8.6", "ZOOKEEPER-4712", marks=pytest.mark.long)],
+)
 def test_bug_is_named_when_another_property_fails_first(release: str, bug: str) -> None:
     result = check_release(release, ("ProposalConsistent",))
     assert "ProposalConsistent" not in model.variants[bug].caught_by
@@ -81,7 +87,10 @@ FIX_DEFAULT_BOUNDS_BUGS = (("spares_committed", True), ("epoch_marker", True))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["3.9.4", "master", "fixed"])
+@pytest.mark.parametrize(
+    "release",
+    [pytest.param("3.9.4", marks=pytest.mark.long), pytest.param("master", marks=pytest.mark.long), "fixed"],
+)
 def test_later_releases_have_two_bugs_left_in_the_default_bounds(release: str) -> None:
     assert check_release(release, SAFETY, changed=FIX_DEFAULT_BOUNDS_BUGS).verdict == "holds"
     result = check_release(release, SAFETY)
@@ -92,6 +101,7 @@ def test_later_releases_have_two_bugs_left_in_the_default_bounds(release: str) -
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("large")
 @pytest.mark.parametrize("grain", ["coarse", "fine"], ids=["small", "large"])
 def test_two_crashes_expose_only_open_bugs_in_3_9_4(grain) -> None:
     open_bug = model.variants["ZOOKEEPER-5094"].caught_by
@@ -134,11 +144,12 @@ def test_old_release_violates_the_property_of_its_bug(release: str, prop: str) -
             ("3.4.14", "3.5.5", "3.6.0"),
             ("3.5.8", "3.6.3", "3.7.0"),
         ),  # 2307
-        (
+        pytest.param(
             "EpochFiles",
             {"window": 1},
             ("3.4.4", "3.5.10", "3.7.1", "3.9.5"),
             ("3.4.6", "fixed"),
+            marks=pytest.mark.long,
         ),  # 1653, 2354
     ],
 )
@@ -156,13 +167,18 @@ def test_bug_disappears_in_the_releases_that_fix_it(
 @pytest.mark.parametrize(
     "bounds",
     [
-        {"write_failures": 1},
+        pytest.param({"write_failures": 1}, marks=pytest.mark.long),
         {"write_failures": 1, "grain": "coarse"},
-        {"observers": 1, "grain": "coarse"},
-        {"election": "fine", "phases": "election", "rounds": 2, "resets": 1, "crashes": 0},
-        {"storage": "fine"},
-        {"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse"},
-        {"storage": "fine", "crashes": 2, "grain": "coarse"},
+        pytest.param({"observers": 1, "grain": "coarse"}, marks=pytest.mark.long),
+        pytest.param(
+            {"election": "fine", "phases": "election", "rounds": 2, "resets": 1, "crashes": 0},
+            marks=pytest.mark.long,
+        ),
+        pytest.param({"storage": "fine"}, marks=pytest.mark.long),
+        pytest.param(
+            {"storage": "fine", "window": 1, "transactions": 2, "grain": "coarse"}, marks=pytest.mark.long
+        ),
+        pytest.param({"storage": "fine", "crashes": 2, "grain": "coarse"}, marks=pytest.mark.long),
     ],
 )
 def test_fixed_release_is_safe_under_other_faults(bounds: dict[str, Any]) -> None:
@@ -176,6 +192,7 @@ def test_release_switches_match_the_recorded_table(generated) -> None:
     generated(TABLE, "".join(" ".join(row) + "\n" for row in rows))
 
 
+@pytest.mark.slow
 def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
     def remarks(**bounds: Any) -> str:
         return "; ".join(map(str, model.remarks_on(Scope(**bounds))))

@@ -42,12 +42,14 @@ def test_a_learner_is_not_synchronized_because_another_leader_proposed_the_same_
     assert bool(process_consistency(state, 3, 2)) == holds
 
 
+@pytest.mark.slow
 @MISSED_BEFORE_REVISION_3
 def test_process_consistency_covers_a_learner_that_does_not_write_its_epoch(monkeypatch, revision, verdict):
     skip_step(monkeypatch, Sync.EPOCH)
     assert check_property("ProcessConsistency", revision, "value-mangled", crashes=0) == verdict
 
 
+@pytest.mark.slow
 @MISSED_BEFORE_REVISION_3
 def test_commit_consistency_covers_a_learner_that_does_not_write_its_epoch(monkeypatch, revision, verdict):
     skip_step(monkeypatch, Sync.EPOCH)
@@ -56,6 +58,7 @@ def test_commit_consistency_covers_a_learner_that_does_not_write_its_epoch(monke
     assert check_property("CommitConsistency", revision, **lagging_server) == verdict
 
 
+@pytest.mark.slow
 @MISSED_BEFORE_REVISION_3
 def test_serving_in_an_epoch_that_is_not_established_violates_commit_consistency(
     monkeypatch, revision, verdict
@@ -69,6 +72,7 @@ def test_serving_in_an_epoch_that_is_not_established_violates_commit_consistency
     assert check_property("CommitConsistency", revision, crashes=0, transactions=0) == verdict
 
 
+@pytest.mark.slow
 @MISSED_BEFORE_REVISION_3
 def test_a_diff_that_is_applied_but_not_logged_violates_ack_durability(monkeypatch, revision, verdict):
     def apply_without_logging(me, _out):
@@ -80,6 +84,7 @@ def test_a_diff_that_is_applied_but_not_logged_violates_ack_durability(monkeypat
     assert check_property("AckDurability", revision, crashes=0) == verdict
 
 
+@pytest.mark.slow
 @MISSED_BEFORE_REVISION_3
 def test_a_snap_that_is_not_saved_violates_ack_durability(monkeypatch, revision, verdict):
     skip_step(monkeypatch, Sync.SNAPSHOT)

@@ -40,6 +40,7 @@ def test_the_default_scope_reaches_every_goal_that_it_can() -> None:
     assert GOALS - applicable == {"JoinerAhead", "ObserverServes", "Reconfigured"}
 
 
+@pytest.mark.slow
 def test_observers_serve() -> None:
     assert (
         check_fixed({"crashes": 0, "observers": 1, "grain": "coarse"}).properties["ObserverServes"].verdict
@@ -88,6 +89,7 @@ def test_properties_hold_with_hierarchical_quorums(system: Hierarchical) -> None
     assert result.properties["LeaderInBroadcast"].verdict == "reached"
 
 
+@pytest.mark.slow
 def test_counter_rollover_starts_a_new_epoch() -> None:
     result = check_fixed({"crashes": 0, "transactions": 2, "counter": 1, "grain": "coarse"})
     assert result.verdict == "holds"
@@ -113,6 +115,7 @@ def test_too_many_absent_servers_is_a_usage_error(golden) -> None:
     golden(error.value)
 
 
+@pytest.mark.slow
 def test_an_election_ends_without_the_servers_that_are_down() -> None:
     """Undelivered votes to stopped servers must not keep a server from resending to the others."""
     bounds = {"servers": 5, "absent": 2, "crashes": 0, "election": "fine", "phases": "election", "rounds": 2}

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.state.server import Outbox, Server
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(24)
 MANY_SEEDS = range(150)  # enough for rare events, such as a TRUNC
 MAX_STEPS = 2_000  # twice the length of the longest run
@@ -145,7 +147,6 @@ def test_runs_are_deterministic() -> None:
     assert run_scenario(make_unbounded_scope(5), 1).events == run_scenario(make_unbounded_scope(5), 1).events
 
 
-@pytest.mark.slow
 def test_diff_trunc_and_snap_all_occur() -> None:
     missing = {Diff, Trunc, Snap}
     for seed in MANY_SEEDS:
@@ -226,7 +227,6 @@ MUTANTS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS, ids=str)
 def test_the_run_fails_when_a_decision_is_broken(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     if mutant.replaced:

@@ -64,6 +64,7 @@ def test_a_server_without_weight_never_wins() -> None:
     assert is_better_vote(scope, Vote(2, Zxid(1, 1), 1), Vote(1, Zxid(1, 1), 1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("weightless", [1, 3])
 def test_a_server_without_weight_forms_no_circle_of_votes(weightless):
     system = Hierarchical(
@@ -134,6 +135,7 @@ def test_a_followers_vote_does_not_start_the_finalize_wait() -> None:
     assert (election.has_quorum(peer.me, peer.me.recvset), peer.me.finalizing) == (True, False)
 
 
+@pytest.mark.slow
 def test_vote_is_lost_when_both_sender_and_receiver_crash() -> None:
     scope = Scope(election="fine", crashes=2)
     evaluator = Evaluator(model, scope, build_selection(model, scope, ("P1s",)))

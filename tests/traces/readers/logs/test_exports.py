@@ -208,11 +208,13 @@ def validate(folder, redactor=None):
     return validate_recording(open_recording([str(folder)], redaction=redactor))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXPORTS)
 def test_export_has_the_events_of_the_logs(name, entries, folder, tmp_path):
     assert read_events(save(EXPORTS[name](entries), tmp_path)) == read_events(folder)
 
 
+@pytest.mark.slow
 def test_location_is_the_line_of_the_csv_file(entries, tmp_path):
     lines = (text := insights_csv(entries[::-1])).split("\n")
     events = open_recording([str(save(text, tmp_path))]).read_events()
@@ -220,6 +222,7 @@ def test_location_is_the_line_of_the_csv_file(entries, tmp_path):
     assert ["Have quorum of supporters" in lines[number - 1] for number in numbers] == [True] * 3
 
 
+@pytest.mark.slow
 def test_follows_an_export_like_a_finished_log(entries, folder, tmp_path):
     live = LiveValidator(open_recording([str(save(insights_csv(entries), tmp_path))]))
     list(live.poll_events())
@@ -233,6 +236,7 @@ CUT_EXPORTS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CUT_EXPORTS)
 def test_export_without_its_newest_rows_is_inconclusive(name, entries, tmp_path):
     outcome = validate(save(CUT_EXPORTS[name](entries), tmp_path), Redactor())
@@ -241,6 +245,7 @@ def test_export_without_its_newest_rows_is_inconclusive(name, entries, tmp_path)
     assert "secret" not in repr(outcome)
 
 
+@pytest.mark.slow
 def test_export_without_its_oldest_rows_shows_the_final_state(entries, folder, tmp_path):
     outcome = validate(save(insights_csv(split_traces(entries)[::-1][:1000]), tmp_path))
     assert (outcome.status, outcome.incident.leader) == (Status.HEALTHY, validate(folder).incident.leader)
@@ -268,6 +273,7 @@ def test_refuses_an_unreadable_export_by_name(content, message, tmp_path):
     assert "export the result again" in error.value.hint
 
 
+@pytest.mark.slow
 def test_ignores_the_rows_and_tables_of_other_programs(entries, folder, tmp_path):
     other = [entries[0]._replace(pod="kafka-0", text="Created log for partition a-0")]
     assert read_events(save([insights_csv(other + entries), insights_csv(other)], tmp_path)) == read_events(

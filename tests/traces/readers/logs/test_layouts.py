@@ -60,12 +60,14 @@ def assert_same(log: Any, original: list[Entry], layout: str = "upstream") -> No
         assert one == other
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_every_layout_yields_the_same_events(layout: str) -> None:
     (log,) = split_server_logs(make_source(relaid(LOG, layout)))
     assert_same(log, LOG, layout)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("front", FRONTS)
 @pytest.mark.parametrize("layout", ["upstream", "Kafka", "HBase", "ECS"])
 def test_collector_prefix_does_not_change_events(front: str, layout: str) -> None:
@@ -86,6 +88,7 @@ def test_infers_any_field_order(seed: int) -> None:
     assert parse_events(log) == parse_events(expected), lines[0]
 
 
+@pytest.mark.slow
 def test_reads_utf_16_and_newest_first_files() -> None:
     lines = relaid(SHORT, "upstream")
     (log,) = split_server_logs(make_source(lines, "utf-16"))
@@ -98,6 +101,7 @@ def test_reads_utf_16_and_newest_first_files() -> None:
     ][::500]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("front", NAMING)
 @pytest.mark.parametrize("layout", ["upstream", "Strimzi", "Logstash"])
 def test_splits_servers_by_collector_prefix(front: str, layout: str) -> None:
@@ -116,6 +120,7 @@ def test_splits_servers_by_collector_prefix(front: str, layout: str) -> None:
         assert parse_events(log) == parse_events(expected)
 
 
+@pytest.mark.slow
 def test_handles_leading_noise_and_layout_change() -> None:
     noise = ["Preparing volume …"] * 10_000
     half = len(SHORT) // 2
@@ -126,6 +131,7 @@ def test_handles_leading_noise_and_layout_change() -> None:
     assert not any(isinstance(event, Missing) for event in events[1:])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["one after another", "by time"])
 @pytest.mark.parametrize("layout", ["upstream", "Kafka"])
 def test_splits_servers_without_collector_prefix(order: str, layout: str, golden) -> None:

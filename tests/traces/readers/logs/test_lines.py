@@ -107,6 +107,7 @@ def test_ignores_final_line_without_newline() -> None:
     assert (stats.with_header, stats.without_header) == (1, 1)
 
 
+@pytest.mark.slow
 def test_truncates_long_lines_in_bounded_memory() -> None:
     head = b"2026-11-22 19:27:05,951 - INFO  [main:Leader@1] - "
     text = (
@@ -132,6 +133,7 @@ def test_truncates_long_lines_in_bounded_memory() -> None:
     assert peak < 20 * MAX_LINE_BYTES
 
 
+@pytest.mark.slow
 @given(
     st.lists(
         st.binary() | st.sampled_from([b"2026-11-22 19:27:05,951 - INFO  [main:Leader@1] - ", b":a@1] - "])

@@ -7,6 +7,7 @@ import itertools
 from typing import Any
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -483,6 +484,7 @@ def format_known_line(known: tuple[str, str, Any, Any], thread: str) -> bytes:
     return line(known[0], known[1], thread).encode(errors="replace")
 
 
+@pytest.mark.slow
 @given(
     st.lists(
         st.builds(
@@ -518,6 +520,7 @@ def test_arbitrary_lines_yield_well_formed_events(lines: list[bytes], cut: int) 
     assert all(not isinstance(b, Left) for a, b in itertools.pairwise(roles) if isinstance(a, Left | Started))
 
 
+@pytest.mark.slow
 def test_bounds_number_of_tracked_threads() -> None:
     came = [
         ("LearnerHandler", "Follower sid: 2 not in the current config 0", f"LearnerHandler-/10.0.0.1:{port}")

@@ -294,6 +294,7 @@ LINES: list[tuple[str, str, type[Base] | MessageKind, dict[str, Any]]] = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("logger", "text", "kind", "fields"), LINES)
 def test_extracts_kind_and_fields(
     logger: str, text: str, kind: type[Base] | MessageKind, fields: dict[str, Any]

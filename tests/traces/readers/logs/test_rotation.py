@@ -27,6 +27,7 @@ def test_sorts_oldest_file_first(in_order: list[str]) -> None:
     assert sort_rotated_files(sorted(in_order)) == in_order
 
 
+@pytest.mark.slow
 @given(st.lists(st.text()))
 def test_sorting_is_an_idempotent_permutation(names: list[str]) -> None:
     assert sorted(sort_rotated_files(names)) == sorted(names)

@@ -76,18 +76,21 @@ def disconnections(count, step=1, start=0):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.8", "3.4"])
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_every_layout(layout, release):
     check(encode(relaid(add_traffic(5, release), layout)), [5])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["upstream", "Kafka", "ECS"])
 @pytest.mark.parametrize("front", FRONTS)
 def test_every_collector(front, layout):
     check(encode(relaid(add_traffic(5), layout, front, 5)), [5])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", ["servers", "records", "lines"])
 @pytest.mark.parametrize("front", NAMING)
 def test_several_servers_in_one_file(front, order):
@@ -101,6 +104,7 @@ def test_several_servers_in_one_file(front, order):
     check(encode(chain(*records)), [1, 2, 3])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_myid", [False, True])
 def test_concatenated_logs(has_myid):
     logs = [encode(relaid(add_traffic(sid, count=150), "upstream")) for sid in (1, 2, 3)]
@@ -109,11 +113,13 @@ def test_concatenated_logs(has_myid):
     check(b"".join(logs), [1, 2, 3])
 
 
+@pytest.mark.slow
 def test_concatenated_logs_whose_ends_name_no_other_server():
     logs = [encode(relaid(add_traffic(sid, count=1100), "upstream")) for sid in (1, 2)]
     assert [log.sid for log in split(b"".join(logs))] == [1, 2]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "save",
     [
@@ -152,6 +158,7 @@ ARCHIVES_WITH_LOGS = sorted({*DATA.rglob("*.tar.*")} - WITHOUT_LOGS)
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("empty-quorum-stopped.tar.gz", "faults.tar.xz", "maintenance.tar.xz")
 @pytest.mark.parametrize("archive", ARCHIVES_WITH_LOGS, ids=lambda path: path.name)
 def test_every_recorded_log(archive):
     with tarfile.open(archive) as tar:
@@ -164,6 +171,7 @@ def test_every_recorded_log(archive):
                 assert_scan_matches_plain_reader(log)
 
 
+@pytest.mark.slow
 def test_server_with_only_irrelevant_lines_has_a_log():
     quiet = [entry for entry in add_traffic(2) if entry.name == "LearnerSessionTracker"][:3]
     lines = [relaid(add_traffic(sid, count=1200), "upstream", "docker compose", sid) for sid in (1, 3)]
@@ -174,6 +182,7 @@ def test_server_with_only_irrelevant_lines_has_a_log():
         assert_scan_matches_plain_reader(log)
 
 
+@pytest.mark.slow
 def test_uncaught_error_has_the_time_of_a_skipped_line():
     noise = [HEAD.format(f"00:{second:02},000", "INFO", "t:Other", "noise") for second in range(50)]
     with scaled_down():
@@ -184,6 +193,7 @@ def test_uncaught_error_has_the_time_of_a_skipped_line():
     assert (line.number, line.wall % 60) == (41, 39)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("layout", "front"),
     [
@@ -203,6 +213,7 @@ def test_few_lines_are_parsed(layout, front):
     )
 
 
+@pytest.mark.slow
 @needs_extension
 def test_back_to_back_routine_records_are_not_parsed():
     short, long = (count_parsed_lines(disconnections(count).encode()) for count in (1000, 3000))
@@ -268,6 +279,7 @@ ODD_LOGS = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ODD_LOGS)
 def test_odd_log(name):
     text = ODD_LOGS[name].encode()
@@ -293,6 +305,7 @@ def test_errors_are_not_merged_and_runs_are_in_order():
     assert numbers == [1, 2, 3, 4, 80, 81]
 
 
+@pytest.mark.slow
 def test_servers_that_log_the_same_lines_are_counted_separately():
     logs = [[record.replace("myid:1", f"myid:{sid}") for record in DISCONNECTIONS] for sid in (1, 2, 3)]
     check(alternate(*logs).encode(), [1, 2, 3])
@@ -316,6 +329,7 @@ def test_line_numbers_of_a_reversed_file(end):
         assert [line.number for line in log.read_relevant_lines()] == list(range(40, 0, -1))
 
 
+@pytest.mark.slow
 def test_lines_before_a_read_error_are_kept(tmp_path):
     text = encode(relaid(add_traffic(5, count=3000), "upstream"))
     path = tmp_path / "zookeeper.log.gz"
@@ -334,6 +348,7 @@ def test_required_literals():
     assert find_required_literals(r"\d+") == {""}
 
 
+@pytest.mark.slow
 def test_keywords_are_selective():
     assert min(map(len, list_keywords())) == len("WARN")
     quiet = [

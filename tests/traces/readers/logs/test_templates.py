@@ -50,6 +50,7 @@ def test_record_with_the_bytes_of_instructions():
     assert_skipping_changes_nothing(text.encode(), chunk_size=500)
 
 
+@pytest.mark.slow
 @given(
     st.lists(st.sampled_from([*INSTRUCTIONS, b"a", b"1", b"\n", b"\xff"]), min_size=1, max_size=4),
     st.lists(st.sampled_from([b"1", b"a", b"g", b"\n", b"\xff", b"1" * 8]), max_size=5).map(b"".join),
@@ -60,6 +61,7 @@ def test_matches_like_a_regular_expression(parts, text):
     assert merged == (expected and (1 + expected.end(), expected[0].count(b"\n"), "run", 0.0))
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 10), max_size=8).map(bytes))
 def test_invalid_template_stays_within_the_chunk(code):
     merged = merge_one(b"12345", code)

@@ -53,6 +53,7 @@ def format_trace(exception, frame):
     return f"{exception}\n\tat java.io.Stream.read(Stream.java:1)\n\tat {frame}(Source.java:2)\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "> ", "zk-1  | ", "Mar 01 04:00:00 host java[12]: "])
 @pytest.mark.parametrize("name", TRACES)
 def test_frames_show_what_failed(name, prefix, tmp_path):

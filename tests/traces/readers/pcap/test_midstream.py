@@ -59,6 +59,7 @@ def validate_demo(folder, frames, link=1, demo="discarded-write"):
     return validate(folder)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("segment_size", [1, 7, 1000])
 def test_resumes_at_a_packet_boundary_from_any_offset(segment_size):
     packets = [propose(EPOCH + 1), packet("COMMIT", EPOCH + 1), propose(EPOCH + 2), packet("PING", EPOCH + 2)]
@@ -106,7 +107,7 @@ def test_detects_a_skipped_packet(tmp_path, kind, name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("stride", [72, 9])
+@pytest.mark.parametrize("stride", [72, pytest.param(9, marks=pytest.mark.long)])
 def test_late_start_of_a_real_capture_adds_no_finding_and_keeps_the_lost_write(stride, tmp_path):
     expected = {(name, EPOCH + 3) for name in ("CommitSupport", "LeaderLogCompleteness", "P1s")}
     for start in range(0, len(DEMO_FRAMES), stride):
@@ -138,6 +139,7 @@ ENCAPSULATIONS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ENCAPSULATIONS)
 def test_encapsulation_does_not_change_the_events(name):
     link, wrap = ENCAPSULATIONS[name]
@@ -147,6 +149,7 @@ def test_encapsulation_does_not_change_the_events(name):
     assert list(read_capture(io.BytesIO(pcap([wrap(frame) for frame in frames], link)), "x")) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_opened_earlier", [False, True])
 def test_encrypted_capture_is_named_and_leaves_the_status(tmp_path, is_opened_earlier):
     connection = Connection(("127.0.0.11", 40000), ("127.0.0.13", 2888))
@@ -158,6 +161,7 @@ def test_encrypted_capture_is_named_and_leaves_the_status(tmp_path, is_opened_ea
     assert f"{tmp_path}/peers.pcap was not checked, because it is encrypted with TLS" in outcome.remarks
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("frames", "link", "reason"),
     [

@@ -167,6 +167,7 @@ def test_reports_truncated_file() -> None:
     assert [item.track for item in events] == ["wire2/1/10.0.0.1:40000-10.0.0.3:2888", "wire2"]
 
 
+@pytest.mark.slow
 @given(st.data())
 def test_corrupt_capture_is_rejected_or_numbered_consecutively(data: Any) -> None:
     raw = bytearray(

@@ -32,6 +32,7 @@ def join_data(items: list[StreamData | StreamLost | StreamEnd], source: tuple[st
     )
 
 
+@pytest.mark.slow
 @given(
     data=st.binary(min_size=1, max_size=300),
     cuts=st.lists(st.integers(1, 299), max_size=10),

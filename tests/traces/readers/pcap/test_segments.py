@@ -169,6 +169,7 @@ def test_rejects_malformed_files(raw: bytes) -> None:
         read(raw)
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=300), st.integers(0, 400), st.sampled_from([0, 1, 101, 113, 276]), st.booleans())
 def test_arbitrary_bytes_raise_only_unreadable_error(noise: bytes, offset: int, link: int, ng: bool) -> None:  # noqa: FBT001 - drawn
     connection = Connection(B, A).open()

@@ -1,5 +1,6 @@
 """The incremental tracking of claims, compared with the definition applied to each claim separately."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -45,6 +46,7 @@ def find_end(claim, events):
     return end
 
 
+@pytest.mark.slow
 @given(st.randoms(use_true_random=True))
 def test_reports_exactly_the_overlapping_claims(random):
     events = generate_history(random)

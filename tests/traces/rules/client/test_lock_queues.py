@@ -53,6 +53,7 @@ def validate_run(stepper: Stepper, seed: int, first: Iterable[str] = ()) -> list
     return [finding for finding in validator.build_outcome().findings if finding.property == "NobodyTwice"]
 
 
+@pytest.mark.slow
 def test_correct_lock_has_no_duplicate_nodes() -> None:
     model = shipped("lock")
     stepper = Stepper(model, model.scope(clients=3, losses=2, expiries=1))
@@ -61,6 +62,7 @@ def test_correct_lock_has_no_duplicate_nodes() -> None:
     ] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("flaw", ["creates-again", "finds-without-sync"])
 def test_detects_client_that_waits_for_itself(flaw: str) -> None:
     run = check("lock", variant=flaw).counterexample
@@ -82,6 +84,7 @@ def make_multi(*parts: TxnBody) -> MultiTxn:
 OPCODES = {CreateTxn: 1, DeleteTxn: 2, MultiTxn: 14}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("bodies", "status"),
     [

@@ -143,6 +143,7 @@ def make_write_line(request: Any, answer: Any, zxid: int | None) -> dict[str, An
     return line | ({"zxid": zxid} if ok and line["op"] != "sync" else {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECIPES)
 def test_correct_recipe_has_no_findings(name: str) -> None:
     model = shipped(name)
@@ -151,6 +152,7 @@ def test_correct_recipe_has_no_findings(name: str) -> None:
         assert Run(stepper, f"{name} {seed}").findings() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "flaw"),
     [

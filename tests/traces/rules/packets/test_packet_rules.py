@@ -371,6 +371,7 @@ FORBIDDEN = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FORBIDDEN)
 def test_forbidden_change_yields_finding(name: str) -> None:
     change, property_name, kind = FORBIDDEN[name]
