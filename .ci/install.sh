@@ -39,18 +39,11 @@ install_optional_tools >"$work/apt.log" 2>&1 &
 apt=$!
 
 step "Locked packages"
-download_packages() {
-    "$PYTHON" -m venv "$work/pip"
-    for list in dev docs; do
-        "$work/pip/bin/pip" download -q --no-deps --require-hashes -r requirements/$list.txt -d "$work/packages"
-    done
-}
-download_packages &
-downloads=$!
-make .venv/tests
-wait $downloads
-# From here on pip installs these, whatever it is asked for, and no others.
+"$PYTHON" -m venv .venv
+.venv/bin/pip download -q --no-deps --require-hashes -r requirements/dev.txt -d "$work/packages"
+# From here on pip and make install these, whatever they are asked for, and no others.
 export PIP_NO_INDEX=1 PIP_FIND_LINKS="$work/packages"
+make .venv/tests
 
 step "Optional tools"
 wait $apt
