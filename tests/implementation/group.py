@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tests.implementation.tiny import TinyStateMachine, write
+from tests.waiting import TIMEOUT
 from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.implementation.peer_configuration import PeerConfiguration
@@ -48,6 +49,8 @@ class PeerGroup:
                 scope,
                 endpoints,
                 tick_seconds=tick,
+                # A stopped peer closes its connections, so only a stalled machine would exceed a shorter limit.
+                sync_limit=round(TIMEOUT / tick),
             )
             for sid in scope.sids
         }
@@ -64,10 +67,11 @@ class PeerGroup:
             self.tasks[sid] = asyncio.create_task(self.peers[sid].run())
 
     async def stop(self, *sids: int) -> None:
-        """Stop the given peers, or all, as in a crash: queued messages are not sent."""
-        for sid in sids or tuple(self.tasks):
-            task = self.tasks.pop(sid)
+        """Stop the given peers, or all, at once and as in a crash: queued messages are not sent."""
+        tasks = [self.tasks.pop(sid) for sid in sids or tuple(self.tasks)]
+        for task in tasks:
             task.cancel()
+        for task in tasks:
             with suppress(asyncio.CancelledError):
                 await task
 
@@ -76,7 +80,7 @@ class PeerGroup:
         assert isinstance(machine, TinyStateMachine)
         return machine
 
-    async def wait_until(self, condition: Callable[[], bool], seconds: float = 20) -> None:
+    async def wait_until(self, condition: Callable[[], bool], seconds: float = TIMEOUT) -> None:
         """Wait until ``condition`` holds; re-raise the error of any peer that fails meanwhile."""
         async with asyncio.timeout(seconds):
             while not condition():
@@ -92,7 +96,7 @@ class PeerGroup:
             (s for s in self.tasks if self.peers[s].role == "leader" and self.peers[s].is_serving()), None
         )
 
-    async def wait_for_leader(self, seconds: float = 20) -> int:
+    async def wait_for_leader(self, seconds: float = TIMEOUT) -> int:
         """Wait until there is a leader and all running peers serve; return the leader's id."""
         await self.wait_until(
             lambda: self.leader is not None and all(self.peers[s].is_serving() for s in self.tasks), seconds
@@ -104,6 +108,15 @@ class PeerGroup:
         for _ in range(count):
             self.cxid += 1
             self.peers[sid].submit(write(self.cxid, f"/n{self.cxid}", b"%d" % self.cxid))
+
+    async def wait_until_replicated(self, count: int) -> None:
+        """Wait until all running peers have applied and logged ``count`` writes. A peer can do either first."""
+
+        def has_all_writes(sid: int) -> bool:
+            me = self.peers[sid].me
+            return len(self.machine(sid).nodes) == count and me.disk.zxid >= me.tree.zxid
+
+        await self.wait_until(lambda: all(map(has_all_writes, self.tasks)))
 
     async def wait_until_converged(self) -> None:
         """Wait until all running peers have the same nodes."""

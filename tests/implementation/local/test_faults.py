@@ -69,6 +69,7 @@ def test_garbage_closes_connection_and_servers_continue(tmp_path: Path, case: st
         group.start()
         leader = await group.wait_for_leader()
         group.write(leader, 5)
+        await group.wait_until_replicated(5)
         for sid in group.tasks:
             address = group.configurations[sid].endpoints[sid]
             await send_garbage(address.election_port, GARBAGE[case])
@@ -76,7 +77,7 @@ def test_garbage_closes_connection_and_servers_continue(tmp_path: Path, case: st
                 await send_garbage(address.quorum_port, GARBAGE[case])
         leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
+        await group.wait_until_replicated(10)
         await group.stop()
 
     asyncio.run(run())
@@ -91,10 +92,9 @@ def test_server_stops_without_acknowledging_when_log_write_fails(
         group.start()
         leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until_replicated(5)
         victim = next(s for s in group.tasks if s != leader)
-        # A follower can apply a transaction before it has logged it.
-        await group.wait_until(lambda: group.peers[victim].me.disk.zxid == Zxid(1, 5))
+        last_logged = group.peers[victim].me.disk.zxid
         commit = TransactionLog.commit
 
         def failing(log: TransactionLog) -> None:
@@ -107,8 +107,8 @@ def test_server_stops_without_acknowledging_when_log_write_fails(
         task = group.tasks.pop(victim)
         with pytest.raises(OSError, match="Input/output"):
             await task
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 10 for s in group.tasks))
-        assert group.peers[victim].me.disk.zxid == Zxid(1, 5)
+        await group.wait_until_replicated(10)
+        assert group.peers[victim].me.disk.zxid == last_logged
         monkeypatch.setattr(TransactionLog, "commit", commit)
         group.start(victim)
         await group.wait_for_leader()
@@ -125,7 +125,7 @@ def test_server_recovers_from_torn_log_record(tmp_path: Path) -> None:
         group.start()
         leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until_replicated(5)
         await group.stop()
         log = next((tmp_path / "s1" / "version-2").glob("log.*"))
         os.truncate(log, len(log.read_bytes().rstrip(b"\0")) - 7)
@@ -145,7 +145,7 @@ def test_inconsistent_epochs_prevent_startup(tmp_path: Path, accepted: int, curr
         group.start()
         leader = await group.wait_for_leader()
         group.write(leader, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until_replicated(5)
         await group.stop()
         configuration = group.configurations[1]
         (configuration.snap_dir / epoch_files.ACCEPTED_EPOCH).write_bytes(epoch_files.encode_long(accepted))

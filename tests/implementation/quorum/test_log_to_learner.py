@@ -219,7 +219,7 @@ def test_lagging_learners_are_synced_from_disk(tmp_path: Path) -> None:
         group.start()
         leader = await group.wait_for_leader()
         group.write(leader, 20)
-        await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 20 for sid in group.tasks))
+        await group.wait_until_replicated(20)
         lagging = next(sid for sid in (1, 2, 3) if sid != leader), 4
         await group.stop(*lagging)
         for _ in range(10):

@@ -51,7 +51,7 @@ def test_servers_elect_a_leader_and_replicate(tmp_path: Path, voters: int) -> No
         leader = await group.wait_for_leader()
         for sid in group.tasks:
             group.write(sid, 10)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 10 * voters for s in group.tasks))
+        await group.wait_until_replicated(10 * voters)
         await group.wait_until_converged()
         assert leader
         await group.stop()
@@ -66,13 +66,13 @@ def test_old_leader_rejoins_with_diff(tmp_path: Path) -> None:
         group.start()
         old = await group.wait_for_leader()
         group.write(old, 20)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 20 for s in group.tasks))
+        await group.wait_until_replicated(20)
         await group.stop(old)
         new = await group.wait_for_leader()
         assert new != old
         assert group.peers[new].epoch == 2
         group.write(new, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 25 for s in group.tasks))
+        await group.wait_until_replicated(25)
         group.start(old)
         await group.wait_for_leader()
         await group.wait_until_converged()
@@ -91,12 +91,12 @@ def test_learner_behind_window_gets_snap(tmp_path: Path) -> None:
         for _ in range(10):
             group.write(leader, 20)
             await group.wait_until(lambda: len(group.machine(leader).nodes) == group.cxid)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 200 for s in group.tasks))
+        await group.wait_until_replicated(200)
         group.start(4)
         await group.wait_for_leader()
         await group.wait_until_converged()
         group.write(4, 30)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 230 for s in group.tasks))
+        await group.wait_until_replicated(230)
         assert read_sync_modes(tmp_path, 4) == ["snap"]
         await group.stop()
         group.start()
@@ -115,10 +115,11 @@ def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path) -> None:
         group.start()
         old = await group.wait_for_leader()
         group.write(old, 5)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 5 for s in group.tasks))
+        await group.wait_until_replicated(5)
         others = [s for s in group.tasks if s != old]
-        await group.stop(*others)
+        # No peer runs between these calls, so the leader proposes with a quorum, but no follower receives anything.
         group.write(old, 3)
+        await group.stop(*others)
         await group.wait_until(lambda: group.peers[old].me.disk.zxid.counter == 8)
         await group.stop(old)
         group.start(*others)
@@ -129,7 +130,7 @@ def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path) -> None:
         assert read_sync_modes(tmp_path, old)[-1] == "trunc"
         assert len(group.machine(old).nodes) == 5
         group.write(old, 2)
-        await group.wait_until(lambda: all(len(group.machine(s).nodes) == 7 for s in group.tasks))
+        await group.wait_until_replicated(7)
         await group.stop()
         group.start()
         await group.wait_for_leader()
@@ -147,7 +148,7 @@ def test_single_voter_leads_an_observer(tmp_path: Path) -> None:
         group.start()
         assert await group.wait_for_leader() == 1
         group.write(2, 5)
-        await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 5 for sid in group.tasks))
+        await group.wait_until_replicated(5)
         await group.stop()
 
     asyncio.run(run())

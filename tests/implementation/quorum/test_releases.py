@@ -25,7 +25,7 @@ async def rejoin(folder: Path, scope: RecordedEnsemble) -> None:
     group.start()
     leader = await group.wait_for_leader()
     group.write(leader, 5)
-    await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 5 for sid in group.tasks))
+    await group.wait_until_replicated(5)
     absent = next(sid for sid in group.tasks if sid != leader)
     await group.stop(absent)
     group.write(leader, 5)
@@ -33,7 +33,7 @@ async def rejoin(folder: Path, scope: RecordedEnsemble) -> None:
     group.start(absent)
     await group.wait_for_leader()
     group.write(absent, 5)
-    await group.wait_until(lambda: all(len(group.machine(sid).nodes) == 15 for sid in group.tasks))
+    await group.wait_until_replicated(15)
     await group.stop()
 
 

@@ -103,12 +103,12 @@ def test_rotated_trace_is_not_reported_as_violation(tmp_path: Path, monkeypatch:
         for _ in range(3):
             leader = await group.wait_for_leader()
             group.write(leader, 100)
-            await group.wait_until_converged()
+            await group.wait_until_replicated(group.cxid)
             await group.stop(leader)
             group.start(leader)
         leader = await group.wait_for_leader()
         group.write(leader, 20)
-        await group.wait_until_converged()
+        await group.wait_until_replicated(group.cxid)
         await group.stop()
 
     asyncio.run(run())
@@ -121,7 +121,7 @@ def test_complete_trace_conforms_across_restarts(tmp_path: Path) -> None:
         for _ in range(3):
             group.start()
             group.write(await group.wait_for_leader(), 30)
-            await group.wait_until_converged()
+            await group.wait_until_replicated(group.cxid)
             await group.stop()
 
     asyncio.run(run())
