@@ -39,9 +39,14 @@ def shared_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerPr
 def shared_ensemble(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalEnsemble]:
     """A three-server ensemble shared by a module's tests. Its recording is validated at teardown."""
     folder = tmp_path_factory.mktemp("ensemble") / "ensemble"
-    ensemble = LocalEnsemble(
-        EnsembleLayout(folder, client_port=free_ports(3)[0], tick=200, settings=("maxClientCnxns=0",))
+    layout = EnsembleLayout(
+        folder,
+        client_port=free_ports(3)[0],
+        tick=200,
+        sync_limit=300,  # the leader must keep its quorum for as long as a test pauses the followers
+        settings=("maxClientCnxns=0",),
     )
+    ensemble = LocalEnsemble(layout)
     ensemble.start()
     yield ensemble
     ensemble.stop()

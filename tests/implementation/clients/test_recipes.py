@@ -128,12 +128,12 @@ def test_a_barrier_holds_until_it_is_removed(clients: list[KazooClient]) -> None
 
 
 def test_a_double_barrier_is_entered_and_left_by_all(clients: list[KazooClient]) -> None:
-    def work(client: KazooClient) -> None:
-        barrier = client.DoubleBarrier("/double", 3)
-        barrier.enter()
-        barrier.leave()
-
-    run_concurrently(clients, work)
+    """No client leaves until all have entered, because kazoo could then block a slow one in ``enter`` forever."""
+    barriers = {client: client.DoubleBarrier("/double", 3) for client in clients}
+    run_concurrently(clients, lambda client: barriers[client].enter())
+    assert all(barrier.participating for barrier in barriers.values())
+    run_concurrently(clients, lambda client: barriers[client].leave())
+    assert not any(barrier.participating for barrier in barriers.values())
 
 
 def test_counter_counts_every_increment(clients: list[KazooClient]) -> None:

@@ -138,11 +138,13 @@ def test_a_queue_gives_no_item_twice(failover: Failover) -> None:
     items = [b"%d" % number for number in range(30)]
     for item in items:
         failover.clients[0].Queue("/queue").put(item)
+    failover.catch_up()
     taken: list[bytes] = []
 
     def work(client: Any, on_round: Callable[[], None]) -> None:
         queue = client.Queue("/queue")
-        while (item := queue.get()) is not None:
+        # The kill can interrupt the first call's ensure_path, which kazoo does not retry.
+        while (item := client.retry(queue.get)) is not None:
             taken.append(item)
             on_round()
 

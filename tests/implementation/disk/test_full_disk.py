@@ -66,12 +66,12 @@ def test_server_exits_on_full_disk_without_losing_writes(tmp_path: Path, servers
         deadline = time.monotonic() + TIMEOUT
         while victim not in ensemble.ended():
             assert time.monotonic() < deadline, "the disk does not fill"
-            name = f"n{len(acknowledged):05}"
             try:
-                client.create_async(f"/w/{name}", b"x" * 8000).get(timeout=REQUEST_TIMEOUT)
+                # Each attempt needs a new name, because a create that timed out may have taken effect.
+                path = client.create_async("/w/n", b"x" * 8000, sequence=True).get(timeout=REQUEST_TIMEOUT)
             except (KazooException, KazooTimeoutError):
                 continue
-            acknowledged.add(name)
+            acknowledged.add(path.removeprefix("/w/"))
         client.stop()
         client.close()
         reason = ensemble.ended()[victim]

@@ -13,6 +13,7 @@ import pytest
 
 from tests.implementation.client_requests import create, set_data
 from tests.implementation.raw_client import RawClient
+from tests.waiting import wait_until
 from zabcheck.formats import jute
 from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.formats.wire.election_messages import encode_initial_message
@@ -55,13 +56,32 @@ def assert_writable(ensemble: LocalEnsemble) -> None:
             assert client.reply().code == 0
 
 
-def flood(stack: ExitStack, port: int, data: bytes, count: int) -> None:
-    """Open ``count`` connections, send ``data`` on each and leave them open. Refused connections are ignored."""
+def opens_session(port: int) -> bool:
+    """Return whether a server opens a session, for which it needs a leader with a quorum."""
+    with RawClient(port, TIMEOUT) as client:
+        return client.connect()
+
+
+def wait_until_consumed(connection: socket.socket) -> None:
+    """End the input of a connection, and wait until the server has closed it."""
+    connection.settimeout(TIMEOUT)
+    with suppress(OSError):  # the server has already reset it
+        connection.shutdown(socket.SHUT_WR)
+    with suppress(ConnectionError):
+        while connection.recv(1 << 16):
+            pass
+
+
+def flood(stack: ExitStack, port: int, data: bytes, count: int) -> list[socket.socket]:
+    """Open ``count`` connections, send ``data`` on each and return them open. Refused connections are ignored."""
+    connections = []
     for _ in range(count):
         with suppress(OSError):
             connection = stack.enter_context(socket.create_connection(("127.0.0.1", port), 1))
             connection.settimeout(1)
             connection.sendall(data)
+            connections.append(connection)
+    return connections
 
 
 def test_idle_connections_do_not_block_clients_or_rejoin(shared_ensemble: LocalEnsemble) -> None:
@@ -101,10 +121,17 @@ def test_random_bytes_after_valid_handshake_are_harmless(shared_ensemble: LocalE
     shared_ensemble.settle(TIMEOUT)
     before = {sid: read_rss(shared_ensemble, sid) for sid in shared_ensemble.layout.sids}
     with ExitStack() as stack:
+        connections = []
         for _ in range(60):
             port_index, prefix = random.choice(prefixes)
             port = get_ports(shared_ensemble, random.choice(shared_ensemble.layout.sids))[port_index]
-            flood(stack, port, prefix + random.randbytes(random.choice((1, 16, 100, 5000))), 1)
+            data = prefix + random.randbytes(random.choice((1, 16, 100, 5000)))
+            connections += flood(stack, port, data, 1)
+        for connection in connections:
+            wait_until_consumed(connection)
+    # A handshake with a follower's id replaces that follower, which still reports its role until it notices.
+    ports = [shared_ensemble.layout.port(sid) for sid in shared_ensemble.layout.sids]
+    wait_until(lambda: all(map(opens_session, ports)), "the followers have rejoined")
     assert_writable(shared_ensemble)
     assert all(read_rss(shared_ensemble, sid) < size + MAX_GROWTH for sid, size in before.items())
 
