@@ -17,6 +17,7 @@ from tests.implementation.local.test_links import list_leaders
 from tests.real.ensemble import TIMEOUT
 from tests.real.jars import is_installed
 from tests.real.mixed import run_mixed_ensemble
+from tests.waiting import wait_until
 from zabcheck.conformance.recipes.driver import SILENT_LOGGER
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
@@ -27,6 +28,8 @@ pytestmark = [
 
 KEYS = ("/x", "/y")
 REPLY_SECONDS = 2
+# The successful operations before, during and after the leader's partition.
+SUCCESSES_PER_PHASE = 150
 
 
 class Recorder:
@@ -76,6 +79,13 @@ class Recorder:
         )
         return result
 
+    def count_successes(self):
+        return sum(entry["type"] == "ok" for entry in self.jepsen)
+
+    def wait_for_successes(self):
+        goal = self.count_successes() + SUCCESSES_PER_PHASE
+        wait_until(lambda: self.count_successes() >= goal, "the clients have completed more operations")
+
     def repeat(self, client, stopping):
         random = Random(client.name)
         while not stopping.wait(0.02):
@@ -110,13 +120,13 @@ def recorded(tmp_path_factory):
             ensemble.heal()
             for thread in threads:
                 thread.start()
-            time.sleep(1)
+            recorder.wait_for_successes()
             ensemble.isolate(leader := ensemble.settle(TIMEOUT))
             wait_for_other_leader(ensemble, leader)
-            time.sleep(2)
+            recorder.wait_for_successes()
             ensemble.heal()
             ensemble.settle(TIMEOUT)
-            time.sleep(1)
+            recorder.wait_for_successes()
         finally:
             stopping.set()
             for thread in filter(threading.Thread.is_alive, threads):
@@ -138,7 +148,7 @@ def check(folder, entries, **options):
 
 
 def test_the_stale_read_fails_only_the_strict_model(recorded, tmp_path):
-    assert sum(entry["type"] == "ok" for entry in recorded.jepsen) > 50
+    assert recorded.count_successes() > 50
     assert any(entry["type"] == "info" for entry in recorded.jepsen)
     assert check(tmp_path, recorded.jepsen[:2]) == ["conforms", "conforms"]
     assert check(tmp_path, recorded.jepsen[:4]) == ["violates", "conforms"]

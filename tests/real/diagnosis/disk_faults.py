@@ -123,7 +123,7 @@ def trust_empty_snapshot(scenario: Scenario) -> ActiveFault:
     server.stop()
     delete_snapshots(server)
     server.java_options.append("-Dzookeeper.snapshot.trust.empty=true")
-    start_and_watch(server)
+    start_and_watch(server, EFFECT_SECONDS)
     scenario.workload.write(cluster.wait_for_leader(cluster.list_others(server)), scenario.rng.randint(5, 60))
     return ActiveFault(Cause.DAMAGED_DATA, [server], undo=None)
 

@@ -114,8 +114,8 @@ class Scenario:
         time.sleep(seconds / 2)
 
 
-def start_and_watch(server: Server) -> None:
+def start_and_watch(server: Server, join_seconds: float = JOIN_SECONDS) -> None:
     """Start a server that may fail, and wait until it serves, exits, or has had time to join."""
     server.start()
     require(lambda: not server.is_running or server.ask_srvr(), f"{server.home.name} responds or exits")
-    poll(lambda: not server.is_running or server.ask_mode(), JOIN_SECONDS)
+    poll(lambda: not server.is_running or server.ask_mode(), join_seconds)
