@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from tests.real.class_archive import list_java_options
 from tests.real.jars import JARS
+from tests.real.known_states import suspend_with_complete_files, wait_until_servers_idle
 from zabcheck.implementation.local.apache import build_java_command, write_logging_config
 from zabcheck.implementation.local.layout import free_ports
 
@@ -44,6 +45,7 @@ class Ensemble:
         peers = zip(sids, ports[size : 2 * size], ports[2 * size :], strict=True)
         lines = [f"server.{n}=127.0.0.1:{q}:{e}" for n, q, e in peers]
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self._paused: set[int] = set()
         for sid, port in self.clients.items():
             home = folder / f"s{sid}"
             (home / "data").mkdir(parents=True)
@@ -77,16 +79,30 @@ class Ensemble:
         )
         output.close()
 
-    def kill(self, sid: int) -> None:
-        """Kill a server, as if not between the creation of a log and the write of its header.
+    def get_home(self, sid: int) -> Path:
+        return self.folder / f"s{sid}"
 
-        ZooKeeper does not start on an empty log, and no test expects that second fault.
-        """
-        self.processes[sid].send_signal(signal.SIGKILL)
+    def wait_until_idle(self) -> None:
+        """Apply `wait_until_servers_idle` to the running servers."""
+        wait_until_servers_idle({self.clients[sid]: self.get_home(sid) for sid in self.processes})
+
+    def pause(self, *sids: int) -> None:
+        """Suspend each of these servers that runs, at a moment when its files are complete."""
+        for sid in sids:
+            if sid not in self._paused and self.processes[sid].poll() is None:
+                suspend_with_complete_files(self.processes[sid].pid, self.get_home(sid))
+                self._paused.add(sid)
+
+    def resume(self, sid: int) -> None:
+        self._paused.remove(sid)
+        self.processes[sid].send_signal(signal.SIGCONT)
+
+    def kill(self, sid: int) -> None:
+        """Kill a server without leaving an empty log or a partial snapshot, which would be a second fault."""
+        self.pause(sid)
+        self.processes[sid].kill()
         self.processes.pop(sid).wait()
-        for log in self.folder.glob(f"s{sid}/*/version-2/log.*"):
-            if log.is_file() and not log.stat().st_size:
-                log.unlink()
+        self._paused.discard(sid)
 
     def stop(self) -> None:
         for process in self.processes.values():
@@ -97,6 +113,7 @@ class Ensemble:
             process.kill()
             process.wait()
         self.processes.clear()
+        self._paused.clear()
 
     def mode(self, sid: int) -> str | None:
         """Return the mode that ``srvr`` reports, or ``None`` if the server is not serving."""

@@ -3,7 +3,6 @@
 import json
 import os
 import shutil
-import signal
 import socket
 import subprocess
 import sys
@@ -122,9 +121,7 @@ def test_collects_healthy_unreachable_frozen_and_killed_servers(ensemble, ssh_co
     assert probes["s3"].startswith("# unknown: ssh: connect to host")
     assert "Mode: " in probes["s2"]
 
-    for process in ensemble.processes.values():
-        process.send_signal(signal.SIGSTOP)
-        os.waitpid(process.pid, os.WUNTRACED)
+    ensemble.pause(*SIDS)
     before = read_tree(ensemble.folder)
     expected = {f"s{sid}": "# failed: no response within 10 s\n" for sid in SIDS}
     assert collect("frozen") == (0, expected, "outage")
@@ -174,6 +171,7 @@ def write_znodes(ensemble, prefix):
     finally:
         client.stop()
         client.close()
+    ensemble.wait_until_idle()
 
 
 def test_repeats_the_copy_after_an_election(ensemble, held_collection, tmp_path, capsys):

@@ -13,9 +13,9 @@ from tests.implementation.group import ensemble as members
 from tests.implementation.local.test_ensemble import Writer
 from tests.real.ensemble import TIMEOUT
 from tests.real.jars import is_installed
+from tests.real.known_states import wait_until_idle
 from tests.real.mixed import run_mixed_ensemble
 from tests.real.test_mixed import force_leader
-from tests.waiting import wait_until
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.storage import Storage
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
@@ -45,11 +45,6 @@ def would_sync_from_log(files: Path, peer_zxid: int, min_committed: int) -> bool
     )
 
 
-def are_snapshots_complete(home):
-    """ZooKeeper ends a snapshot with the string "/"."""
-    return all(path.read_bytes().endswith(b"\0\0\0\1/") for path in home.glob("data/version-2/snapshot.*"))
-
-
 @pytest.mark.long_cases("near the size limit")
 @pytest.mark.parametrize(
     ("large_znodes", "missed_writes"),
@@ -75,7 +70,7 @@ def test_sync_source_matches_apache_zookeeper(tmp_path: Path, large_znodes: int,
                 writer.write_pipelined(missed)
                 for number in range(0 if decisions else large_znodes):
                     writer.client.create(f"/large{number}", bytes(900_000))
-                wait_until(lambda: are_snapshots_complete(layout.home(3)), "the last snapshot is written")
+                wait_until_idle(ensemble)
                 files = shutil.copytree(layout.home(3) / "data" / "version-2", tmp_path / str(len(decisions)))
                 log_offset = log.stat().st_size
                 ensemble.start(1)

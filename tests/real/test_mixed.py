@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from contextlib import closing
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -13,12 +12,14 @@ from tests.implementation.campaign import Campaign
 from tests.implementation.local.test_ensemble import Writer, assert_nothing_lost, list_children
 from tests.real.ensemble import TIMEOUT
 from tests.real.jars import is_installed
+from tests.real.known_states import wait_until_idle, wait_until_suspended
 from tests.real.mixed import OURS, MixedEnsemble, run_mixed_ensemble
-from tests.waiting import wait_until, wait_until_logged
+from tests.waiting import wait_until_logged
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
+    from pathlib import Path
 
     from kazoo.protocol.states import ZnodeStat
 
@@ -45,6 +46,7 @@ def test_mixed_ensemble_survives_leader_failures(tmp_path: Path, ours: set[int])
         while len(leaders) < 4 and {*leaders} != {2, 3}:
             leaders.append(leader := ensemble.settle(TIMEOUT))
             writer.write(60)
+            wait_until_idle(ensemble)
             ensemble.kill(leader)
             writer.write(60)
             ensemble.start(leader)
@@ -61,10 +63,10 @@ def test_uncommitted_txns_of_old_leader_are_truncated(tmp_path: Path, ours: set[
         force_leader(ensemble, 3)
         writer = Writer(f"127.0.0.1:{ensemble.layout.port(3)}")
         writer.write(20)
-        ensemble.pause(1)  # the leader keeps its quorum until syncLimit expires
-        ensemble.pause(2)
-        # SIGSTOP is asynchronous: until every thread has stopped, a follower can still log a proposal.
-        wait_until(lambda: all(is_stopped(ensemble.pids[sid]) for sid in (1, 2)), "the followers are stopped")
+        wait_until_idle(ensemble)
+        for sid in (1, 2):
+            ensemble.pause(sid)  # the leader keeps its quorum until syncLimit expires
+            wait_until_suspended(ensemble.pids[sid])
         for number in range(5):
             writer.client.create_async(f"/w/lost{number}")
         wait_until_logged(ensemble.layout.home(3), "/w/lost0")
@@ -91,6 +93,7 @@ def test_lagging_server_is_synced_from_disk(tmp_path: Path, ours: set[int]) -> N
         force_leader(ensemble, 3)
         with closing(Writer(f"127.0.0.1:{ensemble.layout.port(3)}")) as writer:
             writer.write(20)
+            wait_until_idle(ensemble)
             ensemble.kill(1)
             writer.write_pipelined(3000)
             ensemble.start(1)
@@ -110,8 +113,10 @@ def test_server_alternating_implementations_conforms(tmp_path: Path, first: str,
     """Its directory then has both a trace and a log, which cover different periods."""
     ours = {2} if first == OURS else set()
     with run_three_servers(tmp_path, ours) as ensemble, closing(Writer(ensemble.hosts)) as writer:
+        ensemble.settle(TIMEOUT)
         for software in (second, first):
             writer.write(20)
+            wait_until_idle(ensemble)
             ensemble.kill(2)
             ensemble.software[2] = software
             ensemble.start(2)
@@ -143,15 +148,6 @@ def force_leader(ensemble: MixedEnsemble, sid: int) -> None:
         ensemble.kill(leader)
         ensemble.settle(TIMEOUT)
         ensemble.start(leader)
-
-
-def is_stopped(pid: int) -> bool:
-    """Return whether every thread of a process is in the stopped state."""
-    try:
-        stats = [path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/stat")]
-    except (FileNotFoundError, ProcessLookupError):  # a thread exited
-        return False
-    return all(stat.rpartition(") ")[2].startswith("T") for stat in stats)
 
 
 def read_config_node(port: int) -> tuple[bytes, ZnodeStat]:

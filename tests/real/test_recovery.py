@@ -10,7 +10,6 @@ import pytest
 from tests.compatibility.plan_client import follow
 from tests.real.diagnosis.cluster import Server
 from tests.real.jars import require_build
-from tests.real.plans.damage import END_MARK
 from tests.real.plans.trial import Trial
 from tests.real.recovery.__main__ import compare
 from tests.real.recovery.directories import list_files
@@ -57,10 +56,7 @@ def lower_current_epoch(ensemble, sid):
 
 def nullify_acl_in_snapshot(ensemble, sid):
     """Leave no sessions and one null ACL, for which ZooKeeper tries no older snapshot."""
-    *_, previous, path = list_files(ensemble.get_home(sid) / "data/version-2", "snapshot")
-    if not path.read_bytes().endswith(END_MARK):  # the kill interrupted it, so ZooKeeper would skip it
-        path.unlink()
-        path = previous
+    path = list_files(ensemble.get_home(sid) / "data/version-2", "snapshot")[-1]
     content = path.read_bytes()
     path.write_bytes(content[:16] + bytes(7) + b"\1" + bytes(8) + b"\xff" * 4 + content[36:])
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import signal
 import subprocess
 import time
 from contextlib import ExitStack, contextmanager
@@ -21,6 +20,7 @@ from kazoo.client import KazooClient
 from tests.real.ensemble import TIMEOUT, Ensemble
 from tests.real.jars import require_build
 from tests.real.slow_proxy import open_slow_proxy
+from tests.waiting import wait_until
 from zabcheck import validate
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath, detect_release
 from zabcheck.implementation.local.layout import free_ports
@@ -51,9 +51,6 @@ class Deployment(Ensemble):
         self.resources = ExitStack()
         for sid in self.clients:
             self.configure(sid, {"dataLogDir": "./txn", "snapCount": 20, "forceSync": "no", "syncLimit": 40})
-
-    def get_home(self, sid):
-        return self.folder / f"s{sid}"
 
     def configure(self, sid, settings):
         """Set keys in zoo.cfg."""
@@ -118,10 +115,12 @@ class Deployment(Ensemble):
             return {path: result.get(timeout=TIMEOUT) for path, result in pending.items()}
 
     def assert_trees_complete(self):
+        """Compare each tree with the acknowledged writes, and leave the servers idle."""
         self.leader()
         first, *others = map(self.read_tree, self.clients)
         assert {path: value for path, (value, _) in first.items()} == self.acknowledged
         assert others == [first] * (len(self.clients) - 1)
+        self.wait_until_idle()
 
     def wait_for_outage(self, sid):
         """Wait until a server has been LOOKING, from now on, for longer than an election takes."""
@@ -210,9 +209,12 @@ def repair_admin_restore(ensemble, *, moves_files=False):
     leader = ensemble.leader()
     for sid in ensemble.clients:
         send_admin_command(ensemble, sid, "snapshot")
-    for sid in sorted(ensemble.clients, key=lambda sid: sid == leader):
+    log = ensemble.get_home(leader) / "zookeeper.log"
+    offset = log.stat().st_size
+    for sid in ensemble.clients.keys() - {leader}:
         ensemble.kill(sid)
-        time.sleep(2)  # the leader loses its quorum, and votes with its old database
+    wait_until(lambda: b"New election" in log.read_bytes()[offset:], "the leader votes with its old database")
+    ensemble.kill(leader)
     for sid in ensemble.clients:
         ensemble.start(sid)
 
@@ -253,7 +255,7 @@ def repair_incomplete_leader(ensemble):
     ensemble.options[3] = ["-Dzookeeper.snapshot.trust.empty=true"]
     ensemble.start(3)
     ensemble.write(3)
-    time.sleep(1)  # with equal logs, the highest id wins
+    ensemble.wait_until_idle()  # with equal logs, the highest id wins
     ensemble.kill(former)
     assert ensemble.leader() == 3
     ensemble.start(former)
@@ -488,11 +490,6 @@ def start_for_reconfig(ensemble, *, is_observer=False):
     return last, lines[last]
 
 
-def pause(ensemble, *sids):
-    for sid in sids:
-        ensemble.processes[sid].send_signal(signal.SIGSTOP)
-
-
 def start_stopped_voter(ensemble, stall, stopped):
     assert ensemble.request_advice(AdviceKind.START_PEER, stall).peers == (stopped,)
     ensemble.start(stopped)
@@ -522,13 +519,13 @@ def repair_stalled_election(ensemble):
     stopped, follower = sorted({1, 2, 3} - {leader})
     with ensemble.connect(leader) as client:
         ensemble.kill(stopped)
-        pause(ensemble, joiner)
+        ensemble.pause(joiner)
         client.reconfig_async(line, None, None, -1)
         for sid in (leader, follower):
             ensemble.wait_for_record(sid, b"server.4=")
         for sid in (leader, follower):
             ensemble.kill(sid)
-    ensemble.processes[joiner].send_signal(signal.SIGCONT)
+    ensemble.resume(joiner)
     for sid in (leader, follower):
         ensemble.start(sid)
     ensemble.wait_for_lines(follower, b"Notification time out: 12800", 1)
@@ -540,15 +537,15 @@ def repair_joiner_ahead(ensemble):
     leader = ensemble.leader()
     lagging, follower = sorted({1, 2, 3} - {leader})
     with ensemble.connect(leader) as client:
-        pause(ensemble, lagging, joiner)
+        ensemble.pause(lagging, joiner)
         client.reconfig_async(line, None, None, -1)
         ensemble.wait_for_record(follower, b"server.4=")
-        pause(ensemble, follower)
+        ensemble.pause(follower)
         client.create_async("/zookeeper/behind")
         ensemble.wait_for_record(leader, b"/behind")
         time.sleep(2)  # another thread sends the proposal to the joiner, and logs nothing
-        pause(ensemble, leader)
-        ensemble.processes[joiner].send_signal(signal.SIGCONT)
+        ensemble.pause(leader)
+        ensemble.resume(joiner)
         ensemble.wait_for_record(joiner, b"/behind")
         # The followers restart only to drop the proposals that they have not read.
         for sid in (leader, follower, lagging):
@@ -565,7 +562,7 @@ def repair_stalled_promotion(ensemble):
     leader = ensemble.leader()
     stopped, follower = sorted({1, 2, 3} - {leader})
     with ensemble.connect(leader) as client:
-        pause(ensemble, stopped)
+        ensemble.pause(stopped)
         client.reconfig_async(line, None, None, -1)
         ensemble.wait_for_record(follower, b"server.4=")
         ensemble.kill(stopped)
@@ -576,11 +573,11 @@ def repair_sole_voter(ensemble):
     home = ensemble.get_home(2)
     joiner, line = start_for_reconfig(ensemble)
     with ensemble.connect(1) as client:
-        pause(ensemble, joiner)
+        ensemble.pause(joiner)
         client.reconfig_async(line, None, None, -1)
         ensemble.wait_for_record(1, b"server.2=")
         ensemble.kill(1)
-    ensemble.processes[joiner].send_signal(signal.SIGCONT)
+    ensemble.resume(joiner)
     ensemble.start(1)
     ensemble.wait_for_lines(1, b"Notification time out: 12800", 1)
     ensemble.restart(ensemble.request_advice(AdviceKind.RESTART_SOLE_VOTER, StallKind.ELECTION).server)

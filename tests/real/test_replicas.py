@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import time
 from contextlib import contextmanager, suppress
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -16,6 +15,7 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 import zabcheck
 from tests.real.jars import list_tested_builds, require_build
+from tests.real.known_states import wait_until_idle
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.ensemble import ask
@@ -174,11 +174,13 @@ def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: 
         client.create("/zookeeper/quota/a/zookeeper_limits", b"count=1000,bytes=-1", makepath=True)
         client.create("/zookeeper/quota/a/zookeeper_stats", b"count=0,bytes=0")
     write_and_copy(ensemble, random, tmp_path / "first")
+    wait_until_idle(ensemble)
     ensemble.kill(leader := ensemble.settle(90))
     ensemble.start(leader)
     ensemble.settle(90)
     write_and_copy(ensemble, random, tmp_path / "second")
     trees = {sid: read_live_tree(ensemble, sid) for sid in SERVERS}
+    wait_until_idle(ensemble)
     assert len(trees[1]) > 50
     for folder in (tmp_path / "first", tmp_path / "second", live):
         result, rebuilt = compare(folder)
@@ -195,6 +197,7 @@ def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: 
     # Server 1 loses its snapshots and older logs, and starts from the empty tree.
     with connect(ensemble, 1) as client:
         client.create("/last")
+    wait_until_idle(ensemble)
     ensemble.stop(1)
     data = next(ensemble.layout.home(1).rglob("version-2"))
     for file in (*data.glob("snapshot.*"), *sorted(data.glob("log.*"))[:-1]):
@@ -204,12 +207,10 @@ def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: 
     ensemble.start(1)
     ensemble.settle(90)
     trees = {sid: read_live_tree(ensemble, sid) for sid in SERVERS}
+    wait_until_idle(ensemble)
     result, rebuilt = compare(live)
     assert rebuilt == trees
     assert (result.odd_servers, [mismatch.server for mismatch in result.digest_mismatches]) == ((1,), [1])
     missing = {difference.path for difference in result.differences if difference.missing_on == (1,)}
     assert missing.difference(LOCAL_PATHS) == trees[2].keys() - trees[1].keys() != set()
-    deadline = time.monotonic() + 30
-    while len({report.zxid for report in read_reports(ensemble, "srvr").reports}) > 1:
-        assert time.monotonic() < deadline
     assert read_reports(ensemble, "srvr").odd_servers == (1,)

@@ -52,6 +52,7 @@ def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
             owner.create("/owned-", ephemeral=True, sequence=True)
             owner.stop()
             owner.close()
+        ensemble.wait_until_idle()  # a follower could otherwise lose unlogged writes (ZOOKEEPER-4409)
         ensemble.kill(leader)
         ensemble.leader()
         for number in range(50):
@@ -61,6 +62,7 @@ def recording(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         client.retry(client.ensure_path, "/end")
         client.stop()
         client.close()
+        ensemble.wait_until_idle()
         yield folder
     finally:
         ensemble.stop()

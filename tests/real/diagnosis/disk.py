@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 FILE_HEADER_SIZE = SNAPPY_HEADER_SIZE = 16
 FRAME = struct.Struct(">qi")  # checksum, length
 TXN_HEADER = struct.Struct(">Qiqqi")  # session id, cxid, zxid, time in ms, type
+END_MARK = b"\0\0\0\1/"  # the string "/", which ends a snapshot
 
 
 class Record(NamedTuple):

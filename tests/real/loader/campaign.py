@@ -109,7 +109,7 @@ class Run:
             ):
                 tree = self.servers.read_tree(sid)
                 # The reader's session may have caused another snapshot.
-                self.servers.wait_until_idle()
+                self.servers.wait_for_snapshots()
                 if has_fault(sid):
                     return sid, tree
         raise TimeoutError(f"seed {self.seed}: no snapshot has the fault {fault}")
@@ -131,7 +131,7 @@ class Run:
 
     def expect_healthy(self, name):
         """Expect a healthy ensemble, with a warning for exactly the servers whose next start would go wrong."""
-        self.servers.wait_until_idle()
+        self.servers.wait_for_snapshots()
         outcome, text = validate(self.servers.folder), self.run_validate()
         real = {sid: self.servers.load_newest(sid) for sid in self.servers.clients}
         predicted = {sid: Load.from_prediction(self.get_recovery(outcome, sid).faults) for sid in real}
@@ -178,7 +178,7 @@ class Run:
             self.servers.shut_down(sid)
             differences = self.start_and_compare(sid, tree)
             assert {*differences} & (real.unlisted | real.unreadable), (real, differences)
-            self.servers.wait_until_idle()
+            self.servers.wait_for_snapshots()
             outcome, text = validate(self.servers.folder), self.run_validate()
             damage = Load.from_prediction(self.get_recovery(outcome, sid).damage)
             # The rule does not follow a low cversion into later snapshots.

@@ -90,12 +90,12 @@ class BusyServers(Deployment):
         self.processes.pop(sid).wait()
 
     def run_burst(self, rng, mix):
-        """Send about as many requests as lead to one snapshot, and wait until the servers are idle."""
+        """Send about as many requests as lead to one snapshot, and wait until the snapshots are complete."""
         count = rng.randrange(self.setup.snap_count // 2, self.setup.snap_count)
         ask(self._workload, " ".join(map(str, (rng.randrange(2**31), count, *mix))))
-        self.wait_until_idle()
+        self.wait_for_snapshots()
 
-    def wait_until_idle(self):
+    def wait_for_snapshots(self):
         def has_finished_snapshots(sid):
             log = (self.get_home(sid) / "zookeeper.log").read_text()
             # The end of the first snapshot, at zxid 0, is not logged.
@@ -141,4 +141,4 @@ class BusyServers(Deployment):
         with self.connect(sid) as client:
             for result in [client.set_async("/b/n0", b"") for _ in range(self.setup.snap_count + 2)]:
                 result.get(timeout=TIMEOUT)
-        self.wait_until_idle()
+        self.wait_for_snapshots()

@@ -7,7 +7,7 @@ import struct
 import zlib
 from typing import TYPE_CHECKING
 
-from tests.real.diagnosis.disk import FILE_HEADER_SIZE, FRAME, get_zxid, read_content, read_log
+from tests.real.diagnosis.disk import END_MARK, FILE_HEADER_SIZE, FRAME, get_zxid, read_content, read_log
 
 if TYPE_CHECKING:
     import random
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
 BACKUP_NAME = "backup"
 RECENT_NAME = "recent"  # has a backup of each server, usually from the last epoch
-END_MARK = b"\0\0\0\1/"
 ACL_AND_STAT_SIZE = 68
 
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from tests.real.diagnosis.disk import contains, get_zxid, read_content, read_log
+from tests.real.diagnosis.disk import END_MARK, contains, get_zxid, read_content, read_log
 from tests.real.diagnosis.random_operator.run import name_transaction
-from tests.real.plans.damage import END_MARK
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
