@@ -22,6 +22,7 @@ def run_scenario(ensemble: Ensemble) -> Verdict:
     """Let the leader commit a write with the stale ACK of server 1, then restart all servers."""
     ensemble.bootstrap(disk_faults=True)
     client = ensemble.connect(3)
+    ensemble.await_session_logged(client)
     acks = {sid: ensemble.count_acks(3, sid) for sid in (1, 3)}
     ensemble.stall_log(2)
     ensemble.stall_log(3)

@@ -123,7 +123,9 @@ def start_members(
     ensemble.bootstrap(disk_faults=disk_faults, voters=voters)
     ensemble.start(4)
     ensemble.await_serving(4)
-    return ensemble.connect(voters[-1])
+    client = ensemble.connect(voters[-1])
+    ensemble.await_session_logged(client)
+    return client
 
 
 def propose_voter(

@@ -351,6 +351,15 @@ class Ensemble:
             lambda: self.has_logged(sid, data), f"{data!r} in the transaction log of server {sid}"
         )
 
+    def await_session_logged(self, client: KazooClient) -> None:
+        """Wait until every running server has logged the session of ``client``.
+
+        The first transaction creates the log. A fault at that moment can leave an empty file, which prevents a start.
+        """
+        session_id, _ = client.client_id
+        for sid in self._processes:
+            self.await_logged(sid, session_id.to_bytes(8, "big"))
+
     def await_message(self, sid: int, pattern: str, offset: int) -> int:
         """Wait until a server's output matches ``pattern`` after ``offset``, and return the offset after the match."""
         match: re.Match[str] = self.wait_until(

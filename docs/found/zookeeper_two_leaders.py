@@ -25,6 +25,7 @@ def run_scenario(ensemble: Ensemble) -> Verdict:
     ensemble.start(4)
     ensemble.await_serving(4)
     operator = ensemble.connect(3)
+    ensemble.await_session_logged(operator)
     ensemble.kill(1)  # the server to be replaced
 
     # The stalled leader cannot commit the change until server 2 has acknowledged it and stopped.
