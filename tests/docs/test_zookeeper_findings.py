@@ -25,6 +25,9 @@ from zabcheck.model.zookeeper.catalog.versions import is_in_ranges, resolve_rele
 
 FOUND = Path(__file__).parents[2] / "docs/found"
 NOT_REPRODUCED, REPRODUCED, SETUP_ERROR, UNDECIDED = range(4)
+# How a script without a fault injector reports that it missed a snapshot, whose timing only the server controls.
+MISSED_SNAPSHOT = "run the script again"
+MAX_RUNS = 3
 NEEDS_LOOP_DEVICES = pytest.mark.skipif(
     not os.access("/dev/loop-control", os.W_OK), reason="needs loop devices"
 )
@@ -300,7 +303,11 @@ def move_faulty_snapshots(ensemble, copy):
 
 def assert_script_prints(script, evidence, count):
     name, *scenario = shlex.split(script)
-    command = [sys.executable, FOUND / f"zookeeper_{name}.py", *scenario, "--port", str(free_ports(13)[0])]
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    for _ in range(MAX_RUNS):
+        port = str(free_ports(13)[0])
+        command = [sys.executable, FOUND / f"zookeeper_{name}.py", *scenario, "--port", port]
+        result = subprocess.run(command, capture_output=True, text=True, check=False)
+        if MISSED_SNAPSHOT not in result.stdout:
+            break
     expected = NOT_REPRODUCED if evidence.startswith("not reproduced") else REPRODUCED
     assert (result.returncode, result.stdout.count(evidence)) == (expected, count), result
