@@ -10,6 +10,7 @@ import pytest
 
 from tests.real.diagnosis.__main__ import main
 from tests.real.diagnosis.causes import ReportedCause, is_explained, is_named
+from tests.real.diagnosis.cluster import NO_EMPTY_LOGS_VARIABLE
 from tests.real.diagnosis.network import find_obstacle
 from tests.real.diagnosis.plan import FAULTS, NO_FAULT, Plan, choose_fault
 from tests.real.diagnosis.record import record
@@ -222,10 +223,11 @@ def test_scoring_no_recordings_fails(tmp_path: Path) -> None:
 
 @pytest.fixture
 def installed_release(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Let campaigns draw only Debian's build, so that a seed means the same on every machine."""
+    """Let campaigns draw only Debian's build and leave no empty log, so that a seed means the same in every run."""
     require_build(DEBIAN)
     monkeypatch.setattr("tests.real.jars.CACHE", tmp_path / "no-releases")
     monkeypatch.delenv("ZOOKEEPER_JARS", raising=False)
+    monkeypatch.setenv(NO_EMPTY_LOGS_VARIABLE, "1")
 
 
 def load_truths(folder: Path) -> dict[str, str]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import signal
 import socket
@@ -36,6 +37,9 @@ CLIENT_PORT, QUORUM_PORT, ELECTION_PORT = 2181, 2888, 3888
 PROBE_SECONDS = 10
 LOG_NAME = "zookeeper.log"
 PORTS_PER_ENSEMBLE = 30
+# A kill under load can fall between the creation of a log and the write of its header, and the server then cannot
+# start. Campaigns score either outcome. A test that expects one sets this variable, which their subprocesses inherit.
+NO_EMPTY_LOGS_VARIABLE = "ZABCHECK_NO_EMPTY_LOGS"
 DISK_NAMES = ("data", "datalog")
 # One more than `autopurge.snapRetainCount`, since the newest snapshot may be unfinished.
 RETAINED_SNAPSHOTS = 4
@@ -205,7 +209,16 @@ class Server:
                 self.process.wait(TIMEOUT)
             self.process.kill()
             self.process.wait()
+            was_signaled = self.process.returncode in (-how, 128 + how)  # the JVM handles SIGTERM
             self.process = None
+            if was_signaled and NO_EMPTY_LOGS_VARIABLE in os.environ:
+                self._remove_empty_logs()
+
+    def _remove_empty_logs(self) -> None:
+        """Leave the files of a kill just before the creation of the log."""
+        for log in self.log_dir.glob("log.*"):
+            if not log.stat().st_size:
+                log.unlink()
 
     def freeze(self) -> None:
         self.process.send_signal(signal.SIGSTOP)
