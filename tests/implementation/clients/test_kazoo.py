@@ -194,7 +194,7 @@ def test_session_survives_broken_connection(client: KazooClient) -> None:
 
 
 def test_session_of_silent_client_expires(server: ServerProcess) -> None:
-    with server.client() as watcher, server.client(timeout=0.4) as silent:
+    with server.client() as watcher, server.client(timeout=2) as silent:
         silent.create("/e", ephemeral=True)
         gone = threading.Event()
         watcher.exists("/e", watch=lambda _: gone.set())

@@ -125,7 +125,7 @@ def test_state_and_sessions_are_the_same_after_a_restart(server: ServerProcess) 
 
 
 def test_abandoned_session_expires_after_restart(server: ServerProcess) -> None:
-    client = server.client(timeout=0.5)
+    client = server.client(timeout=2)
     with client as opened:
         opened.create("/e", ephemeral=True)
         server.kill()
