@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 PACKAGE = Path(find_spec("zabcheck").origin).parent  # type: ignore[arg-type, union-attr]
 MODEL = "model/zookeeper"
 PROTOCOL = sorted(f"protocol/{path.name}" for path in (PACKAGE / MODEL).glob("protocol/[!_]*.py"))
-FILES = [*PROTOCOL, "state/log.py"]
+BRANCH_FILES = [*PROTOCOL, "state/storage.py"]  # each untaken branch of these needs a reason
+FILES = [*BRANCH_FILES, "state/log.py"]
 _SEARCH, _OTHER = "search", "other"  # contexts of `coverage`
 _MAX_SECONDS = 300  # for one scope
 
@@ -65,8 +66,8 @@ def collect_branches(scopes: Sequence[Measurement], file: str, kind: str) -> set
 
 
 def list_branches(scopes: Sequence[Measurement], package: Path = PACKAGE) -> Iterator[tuple[str, bool]]:
-    """Yield a name without line numbers for each branch of ``protocol/``, and whether a search takes it."""
-    for file in PROTOCOL:
+    """Yield a name without line numbers for each branch of `BRANCH_FILES`, and whether a search takes it."""
+    for file in BRANCH_FILES:
         taken, missing = (collect_branches(scopes, file, kind) for kind in ("executed", "missing"))
         conditions = _name_conditions((package / MODEL / file).read_text(encoding="utf-8"))
         for line, target in sorted(taken | missing):
@@ -77,7 +78,9 @@ def list_branches(scopes: Sequence[Measurement], package: Path = PACKAGE) -> Ite
 def _name_conditions(source: str) -> dict[int, tuple[str, range]]:
     """Return, by line, the function and text of each condition, and the lines that run if it is true."""
     conditions, seen = {}, Counter[str]()
-    for function in ast.parse(source).body:
+    statements = ast.parse(source).body
+    members = (member for node in statements if isinstance(node, ast.ClassDef) for member in node.body)
+    for function in (*statements, *members):
         if not isinstance(function, ast.FunctionDef):
             continue
         headers = {

@@ -141,7 +141,7 @@ def score(package: Path, path: Path, seed: int, count: int, workers: int) -> lis
     except (OSError, ValueError) as error:
         sys.exit(f"cannot use {path} for results: {error}")
     branches = dict(list_branches(scopes, package))
-    print(f"protocol/: {sum(branches.values())} of {len(branches)} branches")
+    print(f"protocol/ and state/storage.py: {sum(branches.values())} of {len(branches)} branches")
     candidates = draw_mutants(package, scopes, seed)
     numbers = range(min(count, len(candidates)))
     print(f"{len(numbers)} of {len(candidates)} mutants, seed {seed}", flush=True)

@@ -74,9 +74,16 @@ RESTART = "restart"
 # Its options besides the bounds.
 RESTART_INPUTS = ("recording", "quorum", "down", "wipe", "restore", "repair", "first", "jars", "jvm_flags")
 
-# Models that can be checked and replayed by name, but are not listed, by module. One is a part of a compositional
-# check, and the other has no default scope.
-COMPONENTS = {"fle-voter": "zookeeper.presets.voter", RESTART: "zookeeper.presets.restart"}
+# The preset whose servers start from generated data directories.
+DISKS = "disks"
+
+# Models that can be checked and replayed by name, but are not listed, by module: a part of a compositional check, a
+# part of the standard suite, and a model without a default scope.
+COMPONENTS = {
+    "fle-voter": "zookeeper.presets.voter",
+    DISKS: "zookeeper.presets.disks",
+    RESTART: "zookeeper.presets.restart",
+}
 
 
 def shipped(name: str) -> Model[Any]:

@@ -14,13 +14,14 @@ A server's *tree* is the sequence of transactions applied to its in-memory data 
 `state`                          the state of one server; messages and events
 `protocol`                       message handlers and server threads, without I/O
 `ensemble`, `starts`             the global state; initial states
+`directories`                    generated data directories, from which the preset ``disks`` starts
 `transitions`                    guards that schedule the handlers; faults
 `assertions`, `properties`       checks inside handlers; properties of states and runs
 `premises`                       tests of the premises on which reductions drop messages and steps
 `variants`, `bug_attribution`    bugs as variants; the known bugs that a result shows or misses
 `random_options`                 the options that each random walk draws
 `lifecycle`, `picture`           per-transaction summary of a counterexample; the ensemble picture
-`presets`                        the models ``failover``, ``fle`` and ``fle-voter``; ``--compose``
+`presets`                        the models ``failover``, ``fle``, ``disks`` and ``fle-voter``; ``--compose``
 `scenarios`, `scenario_setup`    scripted demonstrations and their initial states
 ===============================  ==========================================================
 

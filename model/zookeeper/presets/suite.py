@@ -2,7 +2,7 @@
 
 A search with all bounds widened would not finish, so each scope widens a few. The vote-by-vote scopes check the
 election. The others use a one-step election, whose fewer states allow more faults and writes. Random walks sample the
-other combinations. If a mutant passes, improve what the walks draw, and add no scope.
+other combinations. If a mutant passes, improve the generated disks or what the walks draw, and add no scope.
 """
 
 from __future__ import annotations
@@ -15,7 +15,8 @@ from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.model import zookeeper
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.bounds import NOUNS
-from zabcheck.model.zookeeper.presets import failover, fle
+from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.model.zookeeper.presets import disks, failover, fle
 from zabcheck.model.zookeeper.random_options import NOT_VARIED, ROLLING_GAP
 from zabcheck.model.zookeeper.scope import Scope
 
@@ -192,6 +193,14 @@ SCOPES = (
     SuiteScope("three writes", _ABSTRACT | {"transactions": 3}, ("SecondKeptThirdDropped",)),
     SuiteScope("vote by vote, two writes", _SAFETY | {"transactions": 2}),
     SuiteScope("vote by vote, liveness", {}),
+    # After the others, whose counterexamples are known to be reachable.
+    SuiteScope(
+        "generated disks, a crash",
+        {"length": 2, "crashes": 1, "grain": "fine"},
+        base=disks.model,
+        liveness=False,
+    ),
+    SuiteScope("generated disks", {"length": 4}, base=disks.model, liveness=False),
     # Last, because a violated property shows what harm a bug does, and a forbidden step does not.
     SuiteScope("refinement of the proved protocol", {"election": "abstract"}, refines=True),
 )
@@ -201,6 +210,11 @@ WALKS = SuiteScope("random walks", {}, (*_LAG, EVENTUAL_GUARANTEE), base=zookeep
 WALK_SEED, WALK_COUNT = 0, 600
 # The first walks run after the early scopes, because they find more faults per second than the other scopes do.
 EARLY_SCOPE_COUNT, EARLY_WALK_COUNT = len(_EARLY_SCOPES), 100
+
+
+def list_scopes(release: str) -> list[SuiteScope]:
+    """Return the scopes for a release. Generated disks may be unreachable, so they do not judge a real one."""
+    return [scope for scope in SCOPES if release == FIXED or scope.base is not disks.model]
 
 
 def describe_model_gaps(scope: Scope) -> str:

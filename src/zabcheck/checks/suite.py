@@ -21,6 +21,7 @@ from zabcheck.checker.result import (
     ScopeResult,
     append_remarks,
 )
+from zabcheck.model import DISKS
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.bounds import describe_counts
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -70,7 +71,9 @@ def prepare_suite(scope: object, options: Options, variant: str | Sequence[str])
     given = dict(scope) if isinstance(scope, Mapping) else collect_explicit_values(failover.model, scope)
     if flags := list_model_flags((name for name in given if name != "release"), options):
         raise make_model_error(flags[0])
-    return [_build_scope_query(each, given.get("release", FIXED), options, variant) for each in suite.SCOPES]
+    release = given.get("release", FIXED)
+    scopes = suite.list_scopes(build_query(failover.model, given, options).scope.release)  # resolves an alias
+    return [_build_scope_query(each, release, options, variant) for each in scopes]
 
 
 def prepare_walks(query: Query) -> Query:
@@ -180,7 +183,8 @@ def list_arguments(query: Query, result: CheckResult | None = None) -> list[str]
 def _summarize_scopes(
     queries: Sequence[Query], results: Sequence[CheckResult | None]
 ) -> Iterator[ScopeResult]:
-    for number, (scope, query) in enumerate(zip(suite.SCOPES, queries, strict=True)):
+    scopes = suite.list_scopes(queries[0].scope.release)
+    for number, (scope, query) in enumerate(zip(scopes, queries, strict=True)):
         result = results[number] if number < len(results) else None
         command = ["zabcheck", "refine" if scope.refines else "check", *list_arguments(query, result)]
         row = ScopeResult(scope.name, " ".join(command))
@@ -219,9 +223,11 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
         }
     release, remarks = {"release": query.scope.release}, tuple(_list_remarks(query, results, walks))
     notes = tuple(dict.fromkeys(note for result in results for note in result.search_notes))
-    searches = [result for result in results if result.transitions]  # a refinement check counts none
+    # A refinement check counts no transitions, and those that generate disks are not the protocol's.
+    searches = [result for result in results if result.transitions]
+    last = next(result for result in reversed(searches) if result.model != DISKS)
     return replace(
-        searches[-1],
+        last,
         model=SUITE_NAME,
         scope=release,
         original_scope=release,
@@ -249,7 +255,7 @@ def _combine(query: Query, results: Sequence[CheckResult], walks: CheckResult | 
                 fired=sum(result.transitions[name].fired for result in searches),
                 evaluations=sum(result.transitions[name].evaluations for result in searches),
             )
-            for name, coverage in searches[-1].transitions.items()
+            for name, coverage in last.transitions.items()
         },
         reductions=(),
         states_by_depth=(),
@@ -281,7 +287,7 @@ def _list_remarks(
     """Yield the caveats of a suite in which no scope found a violation."""
     scopes = [
         result.scope if scope.liveness else result.scope | {"liveness": "off"}
-        for scope, result in zip(suite.SCOPES, results, strict=True)
+        for scope, result in zip(suite.list_scopes(query.scope.release), results, strict=True)
     ]
     limits = suite.find_limits(scopes)
     largest = " and ".join(describe_counts(limits).rsplit(", ", 1))

@@ -105,7 +105,7 @@ def _list_jobs(
     """List the early scopes, the first walks, the other scopes, and any other walks."""
     searches = [
         (scope, Job(query, check_as_property if scope.refines else run, uses_threads=not scope.refines))
-        for scope, query in zip(suite.SCOPES, queries, strict=True)
+        for scope, query in zip(suite.list_scopes(queries[0].scope.release), queries, strict=True)
     ]
     query, split = prepare_walks(queries[0]), min(suite.EARLY_WALK_COUNT, suite.WALK_COUNT)
     parts = (1, split), (split + 1, suite.WALK_COUNT - split)

@@ -1,4 +1,4 @@
-"""Each branch of ``protocol/`` is taken by a search of the standard suite, or is listed with a reason."""
+"""Each branch of ``protocol/`` and ``state/storage.py`` is taken by a search of the standard suite, or has a reason."""
 
 import json
 import os

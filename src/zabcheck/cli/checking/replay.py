@@ -40,7 +40,7 @@ from zabcheck.cli.output import open_empty_folder
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.implementation.local.apache import ensemble_of, find_installed_jar_dir
-from zabcheck.model import shipped
+from zabcheck.model import DISKS, shipped
 from zabcheck.model.recipes.service import Coordination
 from zabcheck.reports.result_reader import read_result
 from zabcheck.reports.tty.watch_expressions import parse_watch_expressions, print_watch_values
@@ -68,6 +68,11 @@ Exit codes: 0 a complete search found no violation, or a witness reached its goa
             1 a property is violated,
             2 usage or input error, such as a step that the model does not define,
             3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
+
+GENERATED_START = (
+    "the trace starts from generated data directories, which may be unreachable, "
+    "and has no steps by which servers would write them"
+)
 
 
 def build_parser() -> CommandParser:
@@ -107,6 +112,8 @@ def run(arguments: Sequence[str]) -> int:
     model = load_result_model(args.file, stored.model, args.of, builtin=stored.builtin)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
+    if model.name == DISKS and model is shipped(DISKS):
+        _skip_servers(GENERATED_START, args)
     for option, is_supported, supported_by in (
         ("data", recipe or is_zookeeper, "the model 'zookeeper' and recipes"),
         ("release", is_zookeeper, "the model 'zookeeper'"),
@@ -283,9 +290,15 @@ def _can_replay_in_process(scope: Any, args: argparse.Namespace) -> bool:
     """Return whether the in-process ensemble supports ``scope``. If not, print the reason, or raise with ``--data``."""
     from zabcheck.conformance.in_process.replay import explain_unsupported
 
-    reason = explain_unsupported(scope)
-    if reason and args.data is not None:
-        raise UsageError(f"--data needs a replay on servers, but {reason}")
-    if reason and not args.quiet:
-        print_stderr(f"zabcheck: note: replaying on the model only, because {reason}")
+    if reason := explain_unsupported(scope):
+        _skip_servers(reason, args)
     return not reason
+
+
+def _skip_servers(reason: str, args: argparse.Namespace) -> None:
+    """Say why only the model replays the trace, or raise if an option needs servers."""
+    for option in ("data", "on", "jars"):
+        if getattr(args, option) is not None:
+            raise UsageError(f"--{option} needs a replay on servers, but {reason}")
+    if not args.quiet:
+        print_stderr(f"zabcheck: note: replaying on the model only, because {reason}")
