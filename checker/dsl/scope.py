@@ -121,7 +121,8 @@ def format_subject(name: str, chosen: Mapping[str, object], variants: Iterable[s
     ``chosen`` are the caller's bounds, except those that ``name`` already expresses.
     """
     details = " and ".join(filter(None, (*variants, format_flags(chosen))))
-    return f"{name} with {details}" if details else name
+    conjunction = "and" if " with " in name else "with"
+    return f"{name} {conjunction} {details}" if details else name
 
 
 def format_title(model: str, bounds: Mapping[str, object], variants: Iterable[str]) -> str:

@@ -76,12 +76,27 @@ def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
         yield Remark(RemarkKind.NOT_COVERED, "periodic snapshots, because --snapshots needs --storage fine")
     guarantees = () if scope.release == FIXED else tuple(STATEMENT_BY_GUARANTEE)
     yield from list_missed_bugs(scope, selected or guarantees)
+    checks_no_guarantee = scope.phases == "election" or (selected and set(selected).isdisjoint(guarantees))
+    if checks_no_guarantee:
+        yield from warn_of_release(scope)
+
+
+def warn_of_release(scope: Scope) -> Iterator[Remark]:
+    """Yield a warning if known bugs of the scope's release violate a guarantee, without naming their bounds."""
+    if any(
+        name in STATEMENT_BY_GUARANTEE for bug in _list_active_release_bugs(scope) for name in bug.caught_by
+    ):
+        text = (
+            f"{scope.release} violates a guarantee in other checks; see `zabcheck releases {scope.release}`"
+        )
+        yield Remark(RemarkKind.KNOWN_VIOLATION, text)
 
 
 def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     """Yield, per selected property, the known bugs in this scope's model that violate it in wider bounds."""
     release_bugs = _list_active_release_bugs(scope)
     present = [bug for bug in BUGS if bug in release_bugs or _is_injected(scope, bug)]
+    kind = RemarkKind.NOT_COVERED if scope.release == FIXED else RemarkKind.KNOWN_VIOLATION
     for name in selected:
         missed = []
         for bug in present:
@@ -91,7 +106,7 @@ def list_missed_bugs(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark
                 missed.append(f"{bug.name} ({' '.join(options) or f'see `zabcheck bugs {bug.name}`'})")
         if missed:
             brief = f"with other bounds, {{}} is violated by {join_with_and(missed)}"
-            yield Remark(RemarkKind.NOT_COVERED, brief.replace("{}", name, 1), brief, (name,))
+            yield Remark(kind, brief.replace("{}", name, 1), brief, (name,))
 
 
 def _list_active_release_bugs(scope: Scope) -> list[Bug]:

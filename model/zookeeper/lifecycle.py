@@ -89,5 +89,5 @@ def _describe_location(me: Server, txn: Txn) -> str:
 
 @model.flawless
 def fix_all_bugs(scope: Scope) -> Scope:
-    """Return ``scope`` with the same bounds and every known remedy."""
+    """Return ``scope`` with the same bounds and the proposed fixes."""
     return replace(scope, release=FIXED, changed=())

@@ -117,7 +117,7 @@ class Scope:
     )
     release: str = option(
         DEFAULT_RELEASE,
-        f"ZooKeeper release to model, or {FIXED} for the model with every known remedy; see `zabcheck releases`",
+        f"ZooKeeper release to model, or {FIXED} for ZooKeeper with the proposed fixes; see `zabcheck releases`",
         choices=RELEASE_NAMES,
         known=match_release,
     )
@@ -311,7 +311,7 @@ def describe_release(scope: Scope) -> str:
     """Name the modeled release for reports. The pseudo-release ``fixed`` has no version number."""
     if scope.release != FIXED:
         return f"ZooKeeper {scope.release}"
-    return "ZooKeeper" if scope.changed else "ZooKeeper (known bugs fixed)"
+    return "ZooKeeper" if scope.changed else "ZooKeeper with the proposed fixes"
 
 
 def assumes_no_help(scope: Scope) -> bool:

@@ -39,7 +39,7 @@ CATALOG_NOTE = Field(
     f"* is not modeled. The catalog ends at {NEWEST_RELEASE}, and has selected consensus bugs, not every ZooKeeper bug",
 )
 FIXED_NOTE = (
-    "'fixed' is not a ZooKeeper release, but the model with every known remedy. It still has reconfig-joiner-ahead, "
+    "'fixed' is not a release, but ZooKeeper with the proposed fixes. It still has reconfig-joiner-ahead, "
     "and does not address the bugs that are not modeled."
 )
 # Fields and commands share one column.

@@ -12,7 +12,7 @@ from zabcheck.model.formatting import join_with_and
 
 # The last cataloged patch of each release line. Later releases may exist.
 LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 7, "3.9": 6}
-# Pseudo-releases: the development branch, and that branch with every known remedy for a modeled bug.
+# Pseudo-releases: the development branch, and that branch with the proposed fixes of the modeled bugs.
 MASTER, FIXED = "master", "fixed"
 # Former names, which older gate files and reports still contain.
 RELEASE_ALIASES = {"mended": FIXED}
@@ -60,7 +60,7 @@ def match_release(version: str) -> tuple[str, str | Remark]:
         raise UsageError(
             f"unknown release '{version}'",
             hint=f"use a version from {NUMBERED_RELEASES[0]} to {NEWEST_RELEASE}, '{MASTER}', "
-            f"or '{FIXED}' for the model with every known remedy",
+            f"or '{FIXED}' for ZooKeeper with the proposed fixes",
         )
     if is_later:
         return name, Remark(

@@ -103,7 +103,7 @@ def _replay_on_baseline(query: Query, trace: Trace) -> BaselineComparison | None
     scope = query.model.without_bugs(query.scope)
     if scope == query.varied_scope:
         return None
-    return compare_with_baseline(query.model, scope, trace, "with every known remedy")
+    return compare_with_baseline(query.model, scope, trace, "with the proposed fixes")
 
 
 def _find_refinement_violation(query: Query, trace: Trace) -> RefinementViolation | None:

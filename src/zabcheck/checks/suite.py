@@ -24,6 +24,7 @@ from zabcheck.checker.result import (
 from zabcheck.model import DISKS
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.bounds import describe_counts
+from zabcheck.model.zookeeper.bug_attribution import warn_of_release
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets import failover, suite
 
@@ -297,6 +298,7 @@ def _list_remarks(
     yield from query.warning_remarks
     if query.scope.release == FIXED:
         yield failover.NO_SUCH_RELEASE
+    yield from warn_of_release(query.varied_scope)
     for name in query.variants:
         if query.model.variants[name].caught_by:
             command = f"zabcheck check zookeeper --variant {name}"

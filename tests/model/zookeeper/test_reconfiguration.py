@@ -1,4 +1,4 @@
-"""With all bugs fixed, every property holds during membership changes, even in the bounds that expose each bug."""
+"""With the proposed fixes, every property holds during membership changes, even in the bounds that expose each bug."""
 
 from __future__ import annotations
 

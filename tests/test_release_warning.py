@@ -1,0 +1,61 @@
+"""Every front end warns if a release passes, although it violates a guarantee in other bounds."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+import zabcheck
+from tests.checker.agreement import needs_core
+from zabcheck.cli.main import main
+
+pytestmark = [pytest.mark.slow, needs_core]
+BOUNDS = {"release": "3.9.6", "servers": 2}
+WARNING = "with other bounds, CommittedSurvives is violated by trunc-of-committed"
+GENERAL_WARNING = "3.9.6 violates a guarantee in other checks"
+
+
+@pytest.mark.parametrize(
+    ("model", "options", "start"),
+    [
+        ("failover", {}, WARNING),
+        ("failover", {"compose": True}, WARNING),
+        ("failover", {"properties": ("CommittedSurvives",)}, WARNING),
+        ("failover", {"properties": ("Integrity",)}, GENERAL_WARNING),
+        ("fle", {}, GENERAL_WARNING),
+    ],
+    ids=["default", "composed", "guarantee", "other property", "election"],
+)
+def test_the_warning_is_also_listed_as_not_covered(model, options, start):
+    result = zabcheck.check(model, BOUNDS, zabcheck.Options(**options))
+    (warning,) = (text for text in result.warnings if text.startswith(start))
+    assert result.verdict == "holds"
+    assert warning in result.not_covered
+    assert [caveat.label for caveat in result.caveats if caveat.text == warning] == ["Warning"]
+
+
+def test_the_proposed_fixes_have_no_such_warning():
+    result = zabcheck.check("fle", {"servers": 2})
+    assert (result.subject, result.warnings) == ("ZooKeeper with the proposed fixes and --servers 2", ())
+
+
+@pytest.mark.parametrize("command", ["check failover --release 3.9.6 --servers 2 --quiet", "gate"])
+def test_github_gets_an_annotation_also_from_the_cache(command, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("zabcheck.toml").write_text(
+        '[[check]]\nmodel = "failover"\nrelease = "3.9.6"\nservers = 2\nexpect = "holds"\n'
+    )
+    for _ in ("searched", "cached"):
+        assert main([*command.split(), "--github", "--json", "result.json"]) == 0
+        lines = "".join(capsys.readouterr()).splitlines()
+        assert any(line.startswith("::warning") and WARNING in line for line in lines)
+        report = json.loads(Path("result.json").read_text())
+        (result,) = report.get("cells", [report])
+        assert result["not_covered"][0].startswith(WARNING)
+
+
+def test_pytest_prints_the_warning(pytester):
+    pytester.makepyfile(f"def test_release(zabcheck): zabcheck('failover', **{BOUNDS}).holds()")
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=1)
+    assert f"Warning: {WARNING}" in result.stdout.str()
