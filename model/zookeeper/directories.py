@@ -1,7 +1,7 @@
 """Generates small data directories for a committed history, without running the protocol.
 
 One invariant of Zab makes them plausible: a directory loads a prefix of the committed history, followed at most by
-proposals that the next epoch of that history omitted. Nothing shows that a run produces a given pair of directories.
+proposals of one epoch that were never committed. Nothing shows that a run produces a given set of directories.
 
 The functions only slice tuples, so that a fault in the storage code cannot remove the directories that would expose it.
 """
@@ -21,8 +21,10 @@ if TYPE_CHECKING:
 
     from zabcheck.model.broadcast_properties import Txns
 
-# The latest established epoch. It has no transaction, so that every earlier proposal is committed or discarded.
+# The latest established epoch. It has committed none of its own proposals.
 LATEST_EPOCH = 4
+# The next election decides whether it is committed or discarded.
+UNDECIDED_PROPOSAL = Txn(Zxid(LATEST_EPOCH, 1), -1)
 
 
 @cache
@@ -52,6 +54,17 @@ def list_complete_directories(history: Txns) -> tuple[Files, ...]:
 
 
 @cache
+def list_leading_directories(history: Txns) -> tuple[Files, ...]:
+    """Return the complete directories with a proposal of the latest epoch, in the log and perhaps in the snapshot."""
+    proposal = UNDECIDED_PROPOSAL
+    return _build_directories(
+        ((*files.records, proposal), saved, name)
+        for files in list_complete_directories(history)
+        for saved, name in ((files.snapshot.txns, files.snapshot_zxid), ((*history, proposal), proposal.zxid))
+    )
+
+
+@cache
 def list_lagging_directories(history: Txns) -> tuple[Files, ...]:
     """Return directories that load any prefix of ``history``, and up to two discarded proposals.
 
@@ -72,7 +85,7 @@ def list_lagging_directories(history: Txns) -> tuple[Files, ...]:
 
 @cache
 def collect_proposals(history: Txns) -> frozenset[Txn]:
-    """Return the transactions of all directories of ``history``, whether committed or discarded."""
+    """Return the transactions of the earlier epochs in all directories of ``history``."""
     return frozenset(txn for files in list_lagging_directories(history) for txn in files.records)
 
 

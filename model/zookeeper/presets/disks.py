@@ -1,7 +1,7 @@
-"""The preset ``disks``: two servers start from every pair of generated data directories.
+"""The preset ``disks``: the servers start from every combination of generated data directories.
 
-Server 3 has the whole committed history, and server 2 may lag. Server 1 never starts, and completes the quorum that has
-the history. Two steps choose the directories, so that a trace shows them.
+Servers 1 and 3 are a quorum with the whole committed history, and server 2 may lag. By default, server 1 never starts.
+With ``--absent 0`` it does, and has one more proposal. The first steps choose the directories, so a trace shows them.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import ViolationContext
 
-ABSENT, LAGGING, COMPLETE = 1, 2, 3
+AHEAD, LAGGING, COMPLETE = 1, 2, 3
 UNREACHABLE = "this run starts from generated data directories, which may be unreachable"
 # The options whose defaults the generated directories depend on.
 _CONSTANT_OPTIONS = (
-    *("servers", "observers", "absent", "reconfigurations", "history", "counter"),
+    *("servers", "observers", "reconfigurations", "history", "counter"),
     *("election", "storage", "phases", "start"),
 )
 
@@ -70,12 +70,15 @@ class DiskState(State):
     loading: int | None = COMPLETE
 
 
-model = zookeeper.make_preset(DISKS, "synchronization from every pair of small data directories", DiskScope)
+model = zookeeper.make_preset(DISKS, "synchronization from generated data directories", DiskScope)
 model.transitions = dict(model.transitions)
 model.properties["CommittedLogCurrent"] = replace(model.properties["CommittedLogCurrent"], opt_in=False)
 # The usual coverage goals need a write. Here the directories have the commits and the discarded proposals.
 for _name, _goal in (("P1s", "Diff"), ("P2", "Trunc")):
     model.properties[_name] = replace(model.properties[_name], exercised_by=_goal)
+model.properties["SequenceDelivered"] = replace(
+    model.properties["SequenceDelivered"], reached_with={"transactions": 1}
+)
 # The bounds that expose a variant in `zookeeper` do not apply here.
 model.variants = {name: replace(each, needs={}, caught_by=()) for name, each in model.variants.items()}
 # Neither abstract Zab nor a server can start from these directories.
@@ -110,7 +113,7 @@ def generate_history(state: DiskState, server: int) -> None:
     ghosts.committed.value = frozenset(history)
     ghosts.proposed.value = directories.collect_proposals(history)
     narrate(lambda: f"epoch {LATEST_EPOCH} was established with {format_log(history)}")
-    _install(state, ABSENT, Files(ghosts.initial_history), LATEST_EPOCH)
+    _install(state, AHEAD, Files(ghosts.initial_history), LATEST_EPOCH)
     _install_generated(state, server, choose(directories.list_complete_directories(history)), LATEST_EPOCH)
     state.loading = LAGGING
 
@@ -121,6 +124,16 @@ def generate_lag(state: DiskState, server: int) -> None:
     require(state.loading == server)
     files = choose(directories.list_lagging_directories(state.ghosts.initial_history.txns))
     _install_generated(state, server, files, max(files.records.zxid, files.snapshot_zxid).epoch)
+    state.loading = None if AHEAD in state.scope.missing else AHEAD
+
+
+@model.transition(over=lambda _scope: (AHEAD,))
+def generate_proposal(state: DiskState, server: int) -> None:
+    """A server gets a generated directory with the committed history, and a proposal that no other has."""
+    require(state.loading == server)
+    files = choose(directories.list_leading_directories(state.ghosts.initial_history.txns))
+    _install_generated(state, server, files, LATEST_EPOCH)
+    state.ghosts.proposed.add(directories.UNDECIDED_PROPOSAL)
     state.loading = None
 
 
@@ -147,7 +160,9 @@ def restart(state: DiskState, server: int) -> None:
 
 model.transitions["restart"] = replace(model.transitions["restart"], function=restart)
 if _lifecycle := model.lifecycle_spec:
-    model.lifecycle_spec = replace(_lifecycle, always_shown=frozenset({"generate_history", "generate_lag"}))
+    model.lifecycle_spec = replace(
+        _lifecycle, always_shown=frozenset(model.transitions.keys() - zookeeper.transitions.keys())
+    )
 
 
 @model.remarks

@@ -201,6 +201,12 @@ SCOPES = (
         liveness=False,
     ),
     SuiteScope("generated disks", {"length": 4}, base=disks.model, liveness=False),
+    SuiteScope(
+        "generated disks, an election",
+        {"length": 1, "absent": 0, "grain": "fine", "discovery": "coarse"},
+        base=disks.model,
+        liveness=False,
+    ),
     # Last, because a violated property shows what harm a bug does, and a forbidden step does not.
     SuiteScope("refinement of the proved protocol", {"election": "abstract"}, refines=True),
 )

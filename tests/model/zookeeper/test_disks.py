@@ -28,6 +28,12 @@ def test_a_complete_directory_loads_the_history():
         }
 
 
+def test_a_leading_directory_loads_the_history_and_one_proposal():
+    for history in HISTORIES.values():
+        loaded = {files.restore().log.txns for files in directories.list_leading_directories(history)}
+        assert loaded == {(*history, directories.UNDECIDED_PROPOSAL)}
+
+
 def test_a_lagging_directory_loads_a_prefix_and_then_only_discarded_proposals():
     for history in HISTORIES.values():
         for files in directories.list_lagging_directories(history):
@@ -82,7 +88,7 @@ def test_a_counterexample_shows_its_directories_and_replays_only_on_the_model(tm
 
 
 @pytest.mark.parametrize(
-    ("option", "value"), [("release", "3.9.6"), ("servers", 5), ("absent", 0), ("storage", "coarse")]
+    ("option", "value"), [("release", "3.9.6"), ("servers", 5), ("history", 1), ("storage", "coarse")]
 )
 def test_refuses_a_real_release_and_options_that_the_directories_do_not_fit(option, value):
     with pytest.raises(UsageError, match=f"omit --{option}"):
@@ -90,7 +96,7 @@ def test_refuses_a_real_release_and_options_that_the_directories_do_not_fit(opti
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "count"), [("fixed", 2), ("mended", 2), ("3.9.6", 0), ("master", 0)])
+@pytest.mark.parametrize(("release", "count"), [("fixed", 3), ("mended", 3), ("3.9.6", 0), ("master", 0)])
 def test_the_suite_generates_no_disks_for_a_real_release(release, count):
     queries = prepare_suite({"release": release}, Options(), ())
     assert [query.model.name for query in queries].count("disks") == count

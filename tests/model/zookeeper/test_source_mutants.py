@@ -51,7 +51,13 @@ def check_mutant(folder, edits, *arguments):
     )
 
 
-@pytest.mark.long_except("sole-voter-commits-before-log", "joiner-cannot-restart")
+@pytest.mark.long_except(
+    "sole-voter-commits-before-log",
+    "joiner-cannot-restart",
+    "txn-log-starts-late",
+    "txn-log-gap-by-length",
+    "snapshot-guard-compares-epochs",
+)
 @pytest.mark.parametrize("name", SCOPE_MUTANTS)
 def test_the_named_scope_fails(name, tmp_path):
     mutant = SCOPE_MUTANTS[name]
