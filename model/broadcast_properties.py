@@ -34,6 +34,10 @@ def find_missing(txns: Iterable[Txn], known: Container[Txn]) -> Txns:
     return tuple([txn for txn in txns if txn not in known])
 
 
+def get_zxid_epoch(txn: Txn) -> int:
+    return txn.zxid.epoch
+
+
 def filter_before_epoch(txns: Iterable[Txn], epoch: int) -> Txns:
     """Return the transactions of ``txns`` that were proposed in an epoch before ``epoch``."""
     return tuple(txn for txn in txns if txn.zxid.epoch < epoch)
@@ -42,6 +46,14 @@ def filter_before_epoch(txns: Iterable[Txn], epoch: int) -> Txns:
 def is_prefix(first: Sequence[Txn], second: Sequence[Txn]) -> bool:
     """Return whether ``first`` is a prefix of ``second``."""
     return second[: len(first)] == first
+
+
+def check_all(verdicts: Iterable[Verdict]) -> Verdict:
+    """Return the first violation, with its explanation."""
+    for verdict in verdicts:
+        if not verdict:
+            return verdict
+    return True
 
 
 def check_integrity(server: object, delivered: Txns, broadcast: Container[Txn]) -> Verdict:
@@ -78,22 +90,32 @@ def check_agreement(one: object, first: Txns, other: object, second: Txns) -> Ve
     return True
 
 
-def check_total_order(one: object, first: Txns, other: object, second: Txns) -> Verdict:
-    """Check that, in ``second``, each common transaction comes after all its predecessors in ``first``.
+def find_misordered_pair(first: Txns, second: Txns) -> Txns:
+    """Return the first ``(a, b)`` where ``first`` has ``a`` before ``b``, and ``second`` has ``b`` without that.
 
-    The check is asymmetric, so call it in both directions. Only the first delivery of a duplicate counts.
+    Only the first delivery of a duplicate counts.
     """
     if is_prefix(first, second) or is_prefix(second, first):
-        return True
+        return ()
     for b in first:
         if b in second:
             for a in find_missing(first[: first.index(b)], second[: second.index(b)]):
-                early, late = format_txn_pair(a, b)
-                return because(
-                    f"{format_server_name(one)} delivered {early} before {late}, "
-                    f"but {format_server_name(other)} delivered {late} without {early} before it"
-                )
-    return True
+                return a, b
+    return ()
+
+
+def check_total_order(one: object, first: Txns, other: object, second: Txns) -> Verdict:
+    """Check that, in ``second``, each common transaction comes after all its predecessors in ``first``.
+
+    The check is asymmetric, so call it in both directions.
+    """
+    if not (pair := find_misordered_pair(first, second)):
+        return True
+    early, late = format_txn_pair(*pair)
+    return because(
+        f"{format_server_name(one)} delivered {early} before {late}, "
+        f"but {format_server_name(other)} delivered {late} without {early} before it"
+    )
 
 
 def find_skipped_pair(delivered: Txns, before: Callable[[Txn], Iterable[Txn]]) -> Txns:
@@ -117,24 +139,32 @@ def check_local_primary_order(server: object, skipped: Txns) -> Verdict:
     )
 
 
-def check_global_primary_order(server: object, delivered: Txns) -> Verdict:
+def check_global_primary_order(
+    server: object, delivered: Txns, get_epoch: Callable[[Txn], int] = get_zxid_epoch
+) -> Verdict:
     """Check that a server delivered transactions in non-decreasing epoch order."""
     for a, b in pairwise(delivered):
-        if a.zxid.epoch > b.zxid.epoch:
+        if get_epoch(a) > get_epoch(b):
             return because(
                 f"{format_server_name(server)} delivered {a.zxid} before {b.zxid}, which is from an earlier epoch"
             )
     return True
 
 
-def check_primary_integrity(server: object, delivered: Txns, epoch: int, known: Container[Txn]) -> Verdict:
-    """Check that the leader of ``epoch`` had every earlier-epoch transaction that ``server`` delivered.
+def check_primary_integrity(
+    server: object | None,
+    delivered: Txns,
+    epoch: int,
+    known: Container[Txn],
+    get_epoch: Callable[[Txn], int] = get_zxid_epoch,
+) -> Verdict:
+    """Check that the leader of ``epoch`` had every earlier-epoch transaction that ``server`` (or any) delivered.
 
     ``known`` holds the transactions that the leader had delivered when it first broadcast.
     """
-    late = find_missing(filter_before_epoch(delivered, epoch), known)
+    late = [txn for txn in find_missing(delivered, known) if get_epoch(txn) < epoch]
     return not late or because(
-        f"{format_server_name(server)} delivered {format_zxids(late)}, "
+        f"{'a server' if server is None else format_server_name(server)} delivered {format_zxids(late)}, "
         f"which the leader of epoch {epoch} had not delivered before its first broadcast"
     )
 
@@ -153,6 +183,13 @@ def check_p2(server: object, epoch: int, orphans: Txns, *, joined: bool) -> Verd
     return not orphans or because(
         f"{format_server_name(server)} {'kept' if joined else 'delivered'} "
         f"{format_transactions(orphans)}, which epoch {epoch} discarded"
+    )
+
+
+def check_not_revived(epoch: int, revived: Txns, omitting: int) -> Verdict:
+    """Check P2: ``epoch`` starts with none of the proposals that the earlier epoch ``omitting`` started without."""
+    return not revived or because(
+        f"epoch {epoch} started with {format_transactions(revived)}, which epoch {omitting} discarded"
     )
 
 

@@ -9,7 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.checker import Cell
+from zabcheck.checker import Cell, optional
+from zabcheck.model.broadcast_properties import find_missing
+from zabcheck.model.deliveries import Deliveries
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
@@ -25,6 +27,8 @@ class Commitment:
 
 
 Commitments = frozenset[Commitment]
+# Pairs of an epoch and a sequence of transactions.
+ByEpoch = tuple[tuple[int, tuple["Txn", ...]], ...]
 
 
 def _commit(commitments: Commitments, transactions: tuple[Txn, ...], epoch: int) -> Commitments:
@@ -38,6 +42,11 @@ def _commit(commitments: Commitments, transactions: tuple[Txn, ...], epoch: int)
 def _committed_before(commitments: Commitments, epoch: int) -> tuple[Txn, ...]:
     """Return the transactions committed in epochs before ``epoch``, sorted by zxid."""
     return tuple(sorted(commitment.txn for commitment in commitments if commitment.epoch < epoch))
+
+
+def _list_uncommitted(commitments: Commitments, txns: tuple[Txn, ...], epoch: int) -> tuple[Txn, ...]:
+    """Return those of ``txns`` that no epoch up to ``epoch`` has committed."""
+    return find_missing(txns, _committed_before(commitments, epoch + 1))
 
 
 class CommitLog(Cell[Commitments]):
@@ -61,20 +70,51 @@ class Ghosts:
     established: dict[int, tuple[Txn, ...] | None]
     # The transactions that the leader had delivered when it first broadcast in the epoch.
     opened: dict[int, tuple[Txn, ...] | None]
+    # The rest needs `Scope.checks_whole_history`.
+    deliveries: Deliveries | None = optional()
+    # As `established` and `opened`, for each further leader of the same epoch. A correct run has none.
+    reestablished: ByEpoch | None = optional()
+    reopened: ByEpoch | None = optional()
+
+    def list_initial_histories(self, epoch: int) -> list[tuple[Txn, ...]]:
+        return _list_for_epoch(epoch, self.established[epoch], self.reestablished)
+
+    def is_discarded(self, txn: Txn) -> bool:
+        later = (epoch for epoch in self.established if epoch > txn.zxid.epoch)
+        return any(txn not in history for epoch in later for history in self.list_initial_histories(epoch))
+
+    def list_openings(self, epoch: int) -> list[tuple[Txn, ...]]:
+        """Return what each leader of ``epoch`` had delivered when it first broadcast."""
+        return _list_for_epoch(epoch, self.opened[epoch], self.reopened)
 
 
-def make_ghosts(epochs: tuple[int, ...]) -> Ghosts:
+def _list_for_epoch(
+    epoch: int, first: tuple[Txn, ...] | None, further: ByEpoch | None
+) -> list[tuple[Txn, ...]]:
+    return [] if first is None else [first, *(txns for number, txns in further or () if number == epoch)]
+
+
+def make_ghosts(epochs: tuple[int, ...], *, has_whole_history: bool = False) -> Ghosts:
     """Create empty history variables for ``epochs``. With no epochs, nothing is recorded."""
-    return Ghosts(CommitLog(frozenset()), dict.fromkeys(epochs), dict.fromkeys(epochs))
+    ghosts = Ghosts(CommitLog(frozenset()), dict.fromkeys(epochs), dict.fromkeys(epochs))
+    if has_whole_history:
+        ghosts.deliveries, ghosts.reestablished, ghosts.reopened = Deliveries(()), (), ()
+    return ghosts
 
 
 def record_established(state: State, leader: Server) -> None:
-    """Record the leader's log as its epoch's initial history, and as committed, unless already recorded."""
-    epoch, established = leader.current_epoch, state.ghosts.established
-    if epoch in established and established[epoch] is None:
-        initial_history = leader.history.txns
-        established[epoch] = initial_history
-        state.ghosts.committed.add(initial_history, epoch)
+    """Record the leader's log as an initial history of its epoch, and as committed."""
+    epoch, ghosts = leader.current_epoch, state.ghosts
+    if epoch not in ghosts.established:
+        return
+    history = leader.history.txns
+    if ghosts.established[epoch] is None:
+        ghosts.established[epoch] = history
+    elif ghosts.reestablished is not None and history not in ghosts.list_initial_histories(epoch):
+        ghosts.reestablished += ((epoch, history),)
+    else:
+        return
+    ghosts.committed.add(history, epoch)
 
 
 def record_commit(state: State, leader: Server, index: int) -> None:
@@ -83,8 +123,24 @@ def record_commit(state: State, leader: Server, index: int) -> None:
         state.ghosts.committed.add(leader.history.first_txns(index), leader.current_epoch)
 
 
+def record_delivery(state: State, server: Server) -> None:
+    """Record what ``server`` has delivered. That counts as a commit, unless it is discarded, which violates P2."""
+    ghosts = state.ghosts
+    if ghosts.deliveries is None or server.last_committed.index <= 0:
+        return
+    delivered, epoch = server.history.first_txns(server.last_committed.index), server.current_epoch
+    ghosts.deliveries.add(delivered)
+    for txn in ghosts.committed.view(_list_uncommitted, delivered, epoch):
+        if not ghosts.is_discarded(txn):
+            ghosts.committed.add((txn,), epoch)
+
+
 def record_broadcast(state: State, leader: Server) -> None:
-    """Record the leader's delivered transactions, if this is the first broadcast of its epoch."""
-    epoch, opened = leader.current_epoch, state.ghosts.opened
-    if epoch in opened and opened[epoch] is None:
-        opened[epoch] = leader.history.first_txns(leader.last_committed.index)
+    """Record the leader's delivered transactions, if this is its first broadcast in the epoch."""
+    epoch, ghosts = leader.current_epoch, state.ghosts
+    if epoch not in ghosts.opened:
+        return
+    if ghosts.opened[epoch] is None:
+        ghosts.opened[epoch] = leader.history.first_txns(leader.last_committed.index)
+    elif ghosts.reopened is not None and leader.send_counter == 1:
+        ghosts.reopened += ((epoch, leader.history.first_txns(leader.last_committed.index)),)

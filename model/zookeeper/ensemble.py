@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from zabcheck.checker import SetOf, UsageError, narrate, optional
 from zabcheck.model.configuration import Configuration
+from zabcheck.model.deliveries import Deliveries
 from zabcheck.model.formatting import format_log, format_zxid_list
 from zabcheck.model.quorums import Majority
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
@@ -16,6 +17,7 @@ from zabcheck.model.zookeeper.protocol.election import ensure_round_started, wit
 from zabcheck.model.zookeeper.protocol.learner import continue_sync
 from zabcheck.model.zookeeper.protocol.threads import apply_next, write_next
 from zabcheck.model.zookeeper.scope import Scope, assumes_no_help, pair, voter
+from zabcheck.model.zookeeper.state.epoch_history import NO_EXCEPTIONS, EpochHistory, EstablishedEpoch
 from zabcheck.model.zookeeper.state.erased import ROUND
 from zabcheck.model.zookeeper.state.events import (
     ConfigurationActivated,
@@ -81,6 +83,28 @@ class Ghosts:
     at_crash: CrashRecord | None = optional()
     votes: VoteHistory | None = optional()
     settled: SetOf[int] | None = optional()  # in `presets.reductions`: the servers whose mail is erased
+    # With `Features.checks_whole_history`.
+    deliveries: Deliveries | None = optional()
+    epoch_history: EpochHistory | None = optional()
+
+    @property
+    def epochs(self) -> EpochHistory:
+        """`epoch_history`, or an empty one in the revisions that record none."""
+        return self.epoch_history or NO_EXCEPTIONS
+
+    @property
+    def latest_epoch(self) -> EstablishedEpoch:
+        return EstablishedEpoch(self.established_epoch, self.initial_history)
+
+    def set_committed(self, log: Log) -> None:
+        """Make ``log`` all that was committed and delivered before an initial state."""
+        self.committed.value = frozenset(log)
+        if self.deliveries is not None:
+            self.deliveries.value = (log.txns,)
+
+    def list_established(self) -> tuple[EstablishedEpoch, ...]:
+        """Return established epochs, of which the first implies the initial histories of all that are left out."""
+        return self.epochs.established or (self.latest_epoch,)
 
 
 @dataclass
@@ -176,9 +200,11 @@ class State:
         A proposal that the latest epoch has already discarded is not lost but kept, which violates P2.
         """
         ghosts = self.ghosts
+        if ghosts.deliveries is not None:
+            ghosts.deliveries.add(me.tree.log.txns)
         for txn in me.tree.log:
             if txn not in ghosts.committed and (
-                txn.zxid.epoch >= ghosts.established_epoch or txn in ghosts.initial_history
+                ghosts.epochs.get_epoch(txn) >= ghosts.established_epoch or txn in ghosts.initial_history
             ):
                 ghosts.committed.add(txn)
 
@@ -233,6 +259,7 @@ class EnsembleOutbox:
     def observe(self, event: Event) -> None:
         """Record an event in the history variables, and check the assertions that depend on them."""
         ghosts = self._state.ghosts
+        _record_history(ghosts, self._state.servers[self._sid], event)
         match event:
             case EpochLed(sid, epoch):
                 leadership.check(
@@ -268,6 +295,24 @@ class EnsembleOutbox:
                 if new.version > changes.latest.version:
                     narrate(lambda: f"configuration {new.describe()} is active")
                     changes.latest = new
+
+
+def _record_history(ghosts: Ghosts, me: Server, event: Event) -> None:
+    """Update `Ghosts.deliveries` and `Ghosts.epoch_history`, before the other variables reflect ``event``."""
+    if ghosts.deliveries is None:
+        return
+    match event:
+        case EpochEstablished(_, epoch, history):
+            epochs, latest, new = ghosts.epochs, ghosts.latest_epoch, EstablishedEpoch(epoch, history)
+            if epochs.must_list(latest, new):
+                epochs = epochs.with_epoch(latest, new, ghosts.committed.value)
+                ghosts.epoch_history = epochs.with_commits(history.txns, epoch)
+        case TxnCommitted(_, epoch, txn):
+            ghosts.deliveries.add(me.tree.log.txns + me.to_apply.value)
+            if ghosts.epochs.established:
+                ghosts.epoch_history = ghosts.epochs.with_commits((txn,), epoch)
+        case TxnProposed(_, txn) if txn.zxid.epoch != me.epoch:
+            ghosts.epoch_history = ghosts.epochs.with_misnumbered(txn, me.epoch)
 
 
 def _check_history_on_disk(me: Server) -> None:
@@ -379,6 +424,8 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
             late=dict.fromkeys(sids, False),
             at_crash=CrashRecord(SetOf(frozenset()), SetOf(frozenset())) if scope.records_crashes else None,
             votes=VoteHistory(CastVotes()) if scope.records_votes else None,
+            deliveries=Deliveries((log.txns,)) if scope.features.checks_whole_history else None,
+            epoch_history=NO_EXCEPTIONS if scope.features.checks_whole_history else None,
         ),
         changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )

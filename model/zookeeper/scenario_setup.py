@@ -62,5 +62,5 @@ def set_up_serving(state: State, leader: int, *followers: int, epoch: int = 1) -
     leader_state.last_proposed = leader_state.last_committed = last_zxid
     state.ghosts.established_epoch = epoch
     state.ghosts.initial_history = leader_state.tree.log
-    state.ghosts.committed.value = frozenset(leader_state.tree.log)
+    state.ghosts.set_committed(leader_state.tree.log)
     state.ghosts.led.add(epoch)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.broadcast_properties import find_missing
+from zabcheck.model.broadcast_properties import check_all, filter_before_epoch, find_missing
 from zabcheck.model.formatting import format_log, format_server_name, format_transactions
 from zabcheck.model.zab.properties.ordering import get_delivered, is_established
 from zabcheck.model.zab.scope import epoch, epoch_pair, model, server, server_and_epoch
@@ -18,7 +18,7 @@ from zabcheck.model.zab.state import Phase, Role
 
 if TYPE_CHECKING:
     from zabcheck.checker import Id
-    from zabcheck.model.broadcast_properties import Verdict
+    from zabcheck.model.broadcast_properties import Txns, Verdict
     from zabcheck.model.zab.state import State
 
 NEEDS_GHOSTS = {"ghosts": 1}
@@ -30,31 +30,40 @@ def p1s(state: State, epoch: int) -> Verdict:
 
     This includes commits that an earlier leader makes after ``epoch`` was established.
     """
-    initial = state.ghosts.established[epoch]
-    return initial is None or broadcast_properties.check_p1s(
-        epoch, initial, state.ghosts.committed.before(epoch)
+    return check_all(
+        broadcast_properties.check_p1s(epoch, initial, state.ghosts.committed.before(epoch))
+        for initial in state.ghosts.list_initial_histories(epoch)
     )
 
 
 @model.invariant(name="P2", over=server_and_epoch, needs=NEEDS_GHOSTS, exercised_by="OrphanDiscarded")
 def p2(state: State, server: Id, epoch: int) -> Verdict:
-    """Check that a server neither keeps nor delivers an earlier proposal that ``epoch`` was established without.
+    """Check that a proposal that ``epoch`` started without is in no later epoch, and is neither kept nor delivered.
 
-    Until such an epoch exists, the proposal's leader may be re-elected and legally commit it. Committed transactions
-    are left to P1s.
+    Until such an epoch exists, the proposal's leader may be re-elected and legally commit it.
     """
-    initial = state.ghosts.established[epoch]
-    if initial is None:
-        return True
+    return check_all(
+        _check_discarded(state, server, epoch, initial) and _check_not_revived(state, epoch, initial)
+        for initial in state.ghosts.list_initial_histories(epoch)
+    )
+
+
+def _check_not_revived(state: State, epoch: int, initial: Txns) -> Verdict:
+    return not state.scope.checks_whole_history or check_all(
+        broadcast_properties.check_not_revived(
+            later, find_missing(filter_before_epoch(history, epoch), initial), epoch
+        )
+        for later in range(epoch + 1, state.scope.epochs + 1)
+        for history in state.ghosts.list_initial_histories(later)
+    )
+
+
+def _check_discarded(state: State, server: Id, epoch: int, initial: Txns) -> Verdict:
     me = state.servers[server]
     joined = me.current_epoch >= epoch
-    kept = (
-        me.history.txns_before(epoch)
-        if joined
-        else broadcast_properties.filter_before_epoch(get_delivered(me), epoch)
-    )
+    kept = me.history.txns_before(epoch) if joined else filter_before_epoch(get_delivered(me), epoch)
     orphans = find_missing(kept, initial)
-    if orphans:
+    if orphans and not state.scope.checks_whole_history:  # earlier revisions leave lost commits to P1s
         orphans = find_missing(orphans, state.ghosts.committed.before(epoch))
     return broadcast_properties.check_p2(server, epoch, orphans, joined=joined)
 
@@ -122,8 +131,10 @@ def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
 
 @model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def primary_integrity(state: State, server: Id, epoch: int) -> Verdict:
-    """Check that the leader of ``epoch`` had delivered, before broadcasting, all older deliveries of ``server``."""
-    leader_delivered = state.ghosts.opened[epoch]
-    return leader_delivered is None or broadcast_properties.check_primary_integrity(
-        server, get_delivered(state.servers[server]), epoch, leader_delivered
+    """Check that the leader of ``epoch`` had delivered, before broadcasting, all older deliveries."""
+    check, deliveries = broadcast_properties.check_primary_integrity, state.ghosts.deliveries
+    return check_all(
+        check(server, get_delivered(state.servers[server]), epoch, known)
+        and (deliveries is None or check(None, deliveries.list_txns(), epoch, known))
+        for known in state.ghosts.list_openings(epoch)
     )

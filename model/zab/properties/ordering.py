@@ -1,7 +1,8 @@
 """Delivery order and leader uniqueness.
 
 These are the paper's properties, checked for every server; `tla_spec` has the weaker forms of ``Zab.tla``.
-A server's *delivered* sequence contains only transactions delivered since its last restart.
+A server's *delivered* sequence contains only transactions delivered since its last restart. The properties that
+compare two servers then also compare all deliveries of the run, unless ``--ghosts 0`` disables that record.
 """
 
 from __future__ import annotations
@@ -70,7 +71,8 @@ def get_delivered_pair(state: State, one: Id, other: Id) -> tuple[Id, Txns, Id, 
 @model.invariant(name="PrefixConsistency", over=pair)
 def prefix_consistency(state: State, one: Id, other: Id) -> Verdict:
     """Check that one server's delivered sequence is a prefix of the other's."""
-    return broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
+    now = broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_prefix_consistency())
 
 
 def _among(proposals: frozenset[Proposal], transactions: Txns) -> frozenset[Txn]:
@@ -88,16 +90,22 @@ def integrity(state: State, server: Id) -> Verdict:
 @model.invariant(name="Agreement", over=pair)
 def agreement(state: State, one: Id, other: Id) -> Verdict:
     """Check that one of two servers delivered every transaction that the other delivered."""
-    return broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
+    now = broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_agreement())
+
+
+def check_current_order(state: State, one: Id, other: Id) -> Verdict:
+    """Check total order on the two servers' current sequences."""
+    one, first, other, second = get_delivered_pair(state, one, other)
+    check = broadcast_properties.check_total_order
+    return check(one, first, other, second) and check(other, second, one, first)
 
 
 @model.invariant(name="TotalOrder", over=pair)
 def total_order(state: State, one: Id, other: Id) -> Verdict:
     """Check that two servers delivered the same transactions before each common one."""
-    one, first, other, second = get_delivered_pair(state, one, other)
-    return broadcast_properties.check_total_order(
-        one, first, other, second
-    ) and broadcast_properties.check_total_order(other, second, one, first)
+    now = check_current_order(state, one, other)
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_total_order())
 
 
 def _skipped(proposals: frozenset[Proposal], transactions: Txns) -> Txns:

@@ -9,9 +9,14 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
-from zabcheck.model.broadcast_properties import filter_before_epoch, find_missing
+from zabcheck.model.broadcast_properties import check_agreement, filter_before_epoch, find_missing
 from zabcheck.model.formatting import format_server_name, format_zxids
-from zabcheck.model.zab.properties.ordering import agreement, get_delivered, integrity, total_order
+from zabcheck.model.zab.properties.ordering import (
+    check_current_order,
+    get_delivered,
+    get_delivered_pair,
+    integrity,
+)
 from zabcheck.model.zab.scope import model, ordered_pair, pair, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
 
@@ -33,7 +38,7 @@ def published_agreement(state: State, one: Id, other: Id) -> Verdict:
     for me in (state.servers[one], state.servers[other]):
         if me.role is not Role.FOLLOWING:
             return True
-    return agreement(state, one, other)
+    return check_agreement(*get_delivered_pair(state, one, other))
 
 
 @model.invariant(name="PublishedTotalOrder", over=pair)
@@ -42,7 +47,7 @@ def published_total_order(state: State, one: Id, other: Id) -> Verdict:
     for me in (state.servers[one], state.servers[other]):
         if me.last_committed.index < 2:
             return True
-    return total_order(state, one, other)
+    return check_current_order(state, one, other)
 
 
 def _broadcast_by(proposals: frozenset[Proposal], source: Id, epoch: int) -> Txns:

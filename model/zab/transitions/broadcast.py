@@ -8,7 +8,7 @@ from zabcheck.checker import narrate, require
 from zabcheck.model.formatting import format_server_name
 from zabcheck.model.transaction import Txn, Zxid
 from zabcheck.model.zab.assertions import ack_consistent, commit_consistent, proposal_consistent
-from zabcheck.model.zab.ghosts import record_broadcast, record_commit
+from zabcheck.model.zab.ghosts import record_broadcast, record_commit, record_delivery
 from zabcheck.model.zab.history import LogEntry
 from zabcheck.model.zab.messages import Ack, Commit, Propose
 from zabcheck.model.zab.scope import model, ordered_pair, server
@@ -123,6 +123,7 @@ def commit_up_to(state: State, leader: Id, me: Server, upto: LastCommitted) -> N
         if peer != leader and peer_state.learner and state.scope.rules.hears_commits(peer_state):
             state.send(leader, peer, Commit(upto.zxid))
     record_commit(state, me, upto.index)
+    record_delivery(state, me)
     narrate(lambda: f"{upto.zxid} is committed")
 
 
@@ -146,4 +147,5 @@ def follower_process_commit(state: State, follower: Id, leader: Id) -> None:
         )
         if pending.zxid == zxid:
             me.last_committed = LastCommitted(index, zxid)
+            record_delivery(state, me)
             narrate(lambda: f"it delivers {zxid}")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import narrate, require
 from zabcheck.model.formatting import format_log, format_server_name
 from zabcheck.model.zab.assertions import proposal_consistent, state_consistent
-from zabcheck.model.zab.ghosts import record_established
+from zabcheck.model.zab.ghosts import record_delivery, record_established
 from zabcheck.model.zab.messages import Ackld, Commitld, Newleader
 from zabcheck.model.zab.scope import model, ordered_pair
 from zabcheck.model.zab.state import LastCommitted, Phase, Role
@@ -76,6 +76,7 @@ def leader_process_ackld(state: State, leader: Id, follower: Id) -> None:
         me.last_committed = LastCommitted(rules.established_up_to(me), zxid)
         me.phase = Phase.BROADCAST
         record_established(state, me)
+        record_delivery(state, me)
         narrate(lambda: f"epoch {me.current_epoch} is established with history {format_log(me.history.txns)}")
         for peer, peer_state in me.peers.items():
             if (
@@ -111,3 +112,4 @@ def follower_process_commitld(state: State, follower: Id, leader: Id) -> None:
     else:
         narrate(lambda: f"{format_server_name(follower)} receives COMMITLD")
     me.phase = Phase.BROADCAST
+    record_delivery(state, me)

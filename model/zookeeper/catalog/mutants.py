@@ -78,6 +78,13 @@ MUTANTS = (
             "PrimaryIntegrity",
         ),
     ),
+    Defect(
+        name="vote-by-zxid",
+        sentence="The highest zxid wins the election, and then the highest server id, regardless of current epochs.",
+        switches={"vote_order": VoteOrder.ZXID_SID, "checks_recency": False},
+        needs={"crashes": 2, "grain": "coarse", "election": "coarse", "discovery": "coarse"},
+        caught_by=("P2",),
+    ),
     HarmlessMutant(
         name="commit-in-any-order",
         sentence="A proposal is committed as soon as it has a quorum, even if an earlier one is outstanding.",

@@ -38,6 +38,8 @@ class Features:
     has_delivery_goals: bool = False
     # P2 reads the tree of a server that has joined, and not only its disk. Its coverage goal needs a truncation.
     observes_discarding: bool = False
+    # The guarantees and the ordering properties cover every epoch and delivery of a run, and not only the latest.
+    checks_whole_history: bool = False
 
 
 @dataclass(frozen=True)
@@ -80,6 +82,7 @@ REVISIONS = {
         features=("has_delivery_goals", "observes_discarding"),
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
+    6: Revision(features=("checks_whole_history",)),
 }
 LATEST_REVISION = max(REVISIONS)
 FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}

@@ -110,7 +110,7 @@ def generate_history(state: DiskState, server: int) -> None:
     history, ghosts = choose(directories.list_histories(state.scope.length)), state.ghosts
     ghosts.established_epoch, ghosts.initial_history = LATEST_EPOCH, make_log(*history)
     ghosts.led.value = frozenset(range(1, LATEST_EPOCH + 1))
-    ghosts.committed.value = frozenset(history)
+    ghosts.set_committed(ghosts.initial_history)
     ghosts.proposed.value = directories.collect_proposals(history)
     narrate(lambda: f"epoch {LATEST_EPOCH} was established with {format_log(history)}")
     _install(state, AHEAD, Files(ghosts.initial_history), LATEST_EPOCH)

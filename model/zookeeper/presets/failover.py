@@ -56,6 +56,7 @@ CAUGHT_VARIANTS: dict[str, dict[str, int | str]] = {
             "ZOOKEEPER-3911",
             "ZOOKEEPER-4394",
             "vote-by-sid",
+            "vote-by-zxid",
             "zxid-without-epoch",
             "acknowledged-before-logged",
             "no-trunc",

@@ -187,6 +187,7 @@ def build_stopped_ensemble(scope: RestartScope) -> RestartState:
         me.accepted_epoch, me.current_epoch, me.disk.value = accepted_epoch, current_epoch, files.restore()
     state.ghosts.proposed = SetOf(frozenset(scope.known))
     state.ghosts.committed = SetOf(scope.maybe_committed)
+    state.ghosts.deliveries = state.ghosts.epoch_history = None  # no property of a restart reads them
     return state
 
 

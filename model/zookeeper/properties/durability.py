@@ -1,16 +1,18 @@
 """Durability: committed transactions survive a leader change, and discarded proposals never reappear.
 
 An epoch is *established* when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leader's
-history at that moment, all of which is then committed. The properties refer to the latest established epoch.
+history at that moment, all of which is then committed. The two guarantees refer to every established epoch, and the
+other properties to the latest.
 """
 
 from __future__ import annotations
 
+from itertools import permutations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.broadcast_properties import filter_before_epoch, find_missing
+from zabcheck.model.broadcast_properties import check_all, find_missing
 from zabcheck.model.formatting import format_disks
 from zabcheck.model.zookeeper.properties.ordering import get_delivered
 from zabcheck.model.zookeeper.scope import learner_and_leader, model, server, voter
@@ -23,26 +25,29 @@ if TYPE_CHECKING:
     from zabcheck.model.broadcast_properties import Txns, Verdict
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
+    from zabcheck.model.zookeeper.state.epoch_history import EstablishedEpoch
     from zabcheck.model.zookeeper.state.messages import End, Packet
 
 
 def list_committed_before(state: State, epoch: int) -> Txns:
     """Return the committed transactions of epochs before ``epoch``, sorted by zxid."""
-    return filter_before_epoch(sorted(state.ghosts.committed.value), epoch)
+    return state.ghosts.epochs.filter_before(sorted(state.ghosts.committed.value), epoch)
 
 
 def list_discarded(state: State, txns: Iterable[Txn]) -> Txns:
     """Return those of ``txns`` that precede the latest epoch, and are not in its initial history."""
-    ghosts = state.ghosts
-    return find_missing(filter_before_epoch(txns, ghosts.established_epoch), ghosts.initial_history)
+    return state.ghosts.epochs.list_omitted(txns, state.ghosts.latest_epoch)
 
 
 @model.invariant(name="P1s", exercised_by="OldProposalCommitted")
 def p1s(state: State) -> Verdict:
-    """Check that the latest epoch's initial history has every committed transaction of earlier epochs.
+    """Check that each epoch's initial history has every committed transaction of earlier epochs.
 
     The assertion InitialHistoryIntegrity compares the initial histories with each other.
     """
+    for each in state.ghosts.epochs.established:
+        if each.lost:
+            return broadcast_properties.check_p1s(each.epoch, each.history, each.lost)
     epoch = state.ghosts.established_epoch
     return broadcast_properties.check_p1s(
         epoch, state.ghosts.initial_history, list_committed_before(state, epoch)
@@ -51,19 +56,26 @@ def p1s(state: State) -> Verdict:
 
 @model.invariant(name="P2", over=server, exercised_by="OrphanDiscarded")
 def p2(state: State, server: int) -> Verdict:
-    """Check that a server neither keeps nor delivers an earlier proposal that the latest epoch started without.
+    """Check that a proposal that an epoch started without is in no later epoch, and is neither kept nor delivered.
 
     Until such an epoch is established, the proposal's leader may be re-elected and legally commit it.
     """
-    me, epoch = state.servers[server], state.ghosts.established_epoch
+    epochs = state.ghosts.epochs
+    for omitting, later in permutations(epochs.established, 2):
+        if omitting.epoch < later.epoch and (revived := epochs.list_omitted(later.history, omitting)):
+            return broadcast_properties.check_not_revived(later.epoch, revived, omitting.epoch)
+    return check_all(_check_discarded(state, server, each) for each in state.ghosts.list_established())
+
+
+def _check_discarded(state: State, server: int, omitting: EstablishedEpoch) -> Verdict:
+    me, epochs, epoch = state.servers[server], state.ghosts.epochs, omitting.epoch
     joined = me.current_epoch >= epoch and not (me.steps or me.phase is Phase.SYNCHRONIZATION)
-    if joined and (kept := list_discarded(state, me.disk.log)):
+    if joined and (kept := epochs.list_omitted(me.disk.log, omitting)):
         return broadcast_properties.check_p2(server, epoch, kept, joined=True)
     if joined and not state.scope.features.observes_discarding:
         return True
-    return broadcast_properties.check_p2(
-        server, epoch, list_discarded(state, get_delivered(me)), joined=False
-    )
+    delivered = epochs.list_omitted(get_delivered(me), omitting)
+    return broadcast_properties.check_p2(server, epoch, delivered, joined=False)
 
 
 @model.invariant(name="LeaderLogCompleteness", over=voter)

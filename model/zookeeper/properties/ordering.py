@@ -1,7 +1,8 @@
 """Delivery order and leader uniqueness.
 
 A server has *delivered* the transactions in its tree while it is serving. After a restart, the tree also holds
-transactions that were only logged; they count as delivered once the server serves again.
+transactions that were only logged; they count as delivered once the server serves again. A property first
+compares the serving servers, which its message can name, and then all deliveries of the run.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
-from zabcheck.model.zookeeper.scope import model, ordered_voters, pair, server
+from zabcheck.model.zookeeper.scope import Scope, model, ordered_voters, pair, server
 from zabcheck.model.zookeeper.state.log import EMPTY_LOG, Log
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
@@ -32,6 +33,21 @@ def get_delivered_pair(state: State, one: int, other: int) -> tuple[int, Txns, i
     return one, get_delivered(state.servers[one]).txns, other, get_delivered(state.servers[other]).txns
 
 
+def _pair_sole_voter(scope: Scope) -> tuple[tuple[int, int], ...]:
+    """Pair the only voter with itself if it can contradict an observer, or its own deliveries before a fault."""
+    has_other_sequence = any((scope.observers, scope.crashes, scope.write_failures))
+    is_compared = scope.features.checks_whole_history and has_other_sequence
+    return ((scope.voters[0], scope.voters[0]),) if is_compared else ()
+
+
+def compared_pair(scope: Scope) -> tuple[tuple[int, int], ...]:
+    return pair(scope) or _pair_sole_voter(scope)
+
+
+def compared_voters(scope: Scope) -> tuple[tuple[int, int], ...]:
+    return ordered_voters(scope) or _pair_sole_voter(scope)
+
+
 @model.invariant(name="Leadership1", over=pair)
 def leadership1(state: State, one: int, other: int) -> Verdict:
     """Check that two leaders that completed discovery have different epochs."""
@@ -42,22 +58,25 @@ def leadership1(state: State, one: int, other: int) -> Verdict:
     return a.epoch != b.epoch or because(f"servers {one} and {other} both lead epoch {a.epoch}")
 
 
-@model.invariant(name="PrefixConsistency", over=pair)
+@model.invariant(name="PrefixConsistency", over=compared_pair)
 def prefix_consistency(state: State, one: int, other: int) -> Verdict:
     """Check that one server's delivered sequence is a prefix of the other's."""
-    return broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
+    now = broadcast_properties.check_prefix_consistency(*get_delivered_pair(state, one, other))
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_prefix_consistency())
 
 
-@model.invariant(name="Agreement", over=pair)
+@model.invariant(name="Agreement", over=compared_pair)
 def agreement(state: State, one: int, other: int) -> Verdict:
     """Check that one of two servers delivered every transaction that the other delivered."""
-    return broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
+    now = broadcast_properties.check_agreement(*get_delivered_pair(state, one, other))
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_agreement())
 
 
-@model.invariant(name="TotalOrder", over=ordered_voters)
+@model.invariant(name="TotalOrder", over=compared_voters)
 def total_order(state: State, one: int, other: int) -> Verdict:
     """Check that two servers delivered the same transactions before each common one."""
-    return broadcast_properties.check_total_order(*get_delivered_pair(state, one, other))
+    now = broadcast_properties.check_total_order(*get_delivered_pair(state, one, other))
+    return now and (state.ghosts.deliveries is None or state.ghosts.deliveries.check_total_order())
 
 
 @model.invariant(name="Integrity", over=server)
@@ -71,10 +90,10 @@ def integrity(state: State, server: int) -> Verdict:
 @model.invariant(name="LocalPrimaryOrder", over=server)
 def local_primary_order(state: State, server: int) -> Verdict:
     """Check that a server delivered each epoch's proposals in order, without skipping any."""
-    proposed = state.ghosts.proposed.value
+    proposed, get_epoch = state.ghosts.proposed.value, state.ghosts.epochs.get_epoch
 
     def before(b: Txn) -> set[Txn]:
-        return {txn for txn in proposed if txn.zxid.epoch == b.zxid.epoch and txn.zxid < b.zxid}
+        return {txn for txn in proposed if get_epoch(txn) == get_epoch(b) and txn.zxid < b.zxid}
 
     skipped = broadcast_properties.find_skipped_pair(get_delivered(state.servers[server]).txns, before)
     return broadcast_properties.check_local_primary_order(server, skipped)
@@ -82,19 +101,34 @@ def local_primary_order(state: State, server: int) -> Verdict:
 
 @model.invariant(name="GlobalPrimaryOrder", over=server)
 def global_primary_order(state: State, server: int) -> Verdict:
-    """Check that a server delivered transactions in non-decreasing epoch order."""
-    return broadcast_properties.check_global_primary_order(server, get_delivered(state.servers[server]).txns)
+    """Check that a server delivered transactions in the order of their zxids' epochs, and of their leaders'."""
+    check, delivered = (
+        broadcast_properties.check_global_primary_order,
+        get_delivered(state.servers[server]).txns,
+    )
+    return check(server, delivered) and check(server, delivered, state.ghosts.epochs.get_epoch)
 
 
 @model.invariant(name="PrimaryIntegrity", over=server)
 def primary_integrity(state: State, server: int) -> Verdict:
-    """Check that, once the latest epoch has a proposal, its initial history has all older deliveries."""
-    ghosts = state.ghosts
-    epoch, initial_history = ghosts.established_epoch, ghosts.initial_history
-    if not any(txn.zxid.epoch == epoch for txn in ghosts.proposed.value):
-        return True
-    return broadcast_properties.check_primary_integrity(
-        server, get_delivered(state.servers[server]).txns, epoch, initial_history
+    """Check that, once an epoch has a proposal, its initial history has all older deliveries."""
+    ghosts, check = state.ghosts, broadcast_properties.check_primary_integrity
+    get_epoch = ghosts.epochs.get_epoch
+    proposing = sorted({get_epoch(txn) for txn in ghosts.proposed.value})
+    if ghosts.deliveries is None:
+        return ghosts.established_epoch not in proposing or check(
+            server,
+            get_delivered(state.servers[server]).txns,
+            ghosts.established_epoch,
+            ghosts.initial_history,
+        )
+    established, delivered = ghosts.list_established(), ghosts.deliveries.list_txns()
+    return broadcast_properties.check_all(
+        check(None, delivered, epoch, start.history, get_epoch)
+        for epoch in proposing
+        for start in established
+        # The first stands for all earlier epochs, even a listed one, which may have had another leader before.
+        if epoch == start.epoch or (start is established[0] and epoch < start.epoch)
     )
 
 

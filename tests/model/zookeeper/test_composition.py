@@ -289,7 +289,9 @@ def test_the_election_part_catches_a_change_by_a_server_that_has_a_leader(monkey
     assert result.counterexample.property == "ElectionKeepsHistory"
 
 
-ZAB_VARIANTS = [name for name in failover.CAUGHT_VARIANTS if name not in ("vote-by-sid", "ZOOKEEPER-975")]
+ZAB_VARIANTS = [
+    name for name in failover.CAUGHT_VARIANTS if name not in ("vote-by-sid", "vote-by-zxid", "ZOOKEEPER-975")
+]
 
 
 @pytest.mark.slow

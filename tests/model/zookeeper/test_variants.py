@@ -129,11 +129,12 @@ CAUGHT = [
     Caught("vote-by-sid", "P1s", {}, 35, 122314),
     Caught("vote-by-sid", "CommittedLogMonotonicity", {}, 35, 122314),
     Caught(
-        "vote-by-sid", "InitialHistoryIntegrity", {"crashes": 2, "grain": "coarse"}, 36, 468845, long=True
+        "vote-by-sid", "InitialHistoryIntegrity", {"crashes": 2, "grain": "coarse"}, 36, 468848, long=True
     ),
     Caught("vote-by-sid", "Agreement", {"transactions": 2, "grain": "coarse"}, 31, 147470, long=True),
     Caught("vote-by-sid", "PrefixConsistency", {"transactions": 2, "grain": "coarse"}, 31, 147470, long=True),
     Caught("vote-by-sid", "PrimaryIntegrity", {"transactions": 2, "grain": "coarse"}, 27, 82354),
+    Caught("vote-by-zxid", "P2", {}, 24, 116638, long=True),
     Caught("zxid-without-epoch", "GlobalPrimaryOrder", {}, 22, 19952),
     Caught("accepted-epoch-forgotten", "EpochFiles", {}, 6, 149),
     Caught("accepted-epoch-forgotten", "Leadership2", {}, 13, 1491),
@@ -141,10 +142,10 @@ CAUGHT = [
     Caught("acknowledged-before-logged", "CommittedLogDurability", {}, 21, 14998),
     Caught("acknowledged-before-logged", "P1s", {}, 34, 108342),
     Caught("no-trunc", "P2", {}, 36, 138598),
-    Caught("recency-unchecked", "ProcessConsistency", {}, 30, 361223, long=True),
+    Caught("recency-unchecked", "ProcessConsistency", {}, 30, 361241, long=True),
     Caught("recency-unchecked", "P1s", {}, 21, 127686, long=True),
     Caught("no-trunc", "ProcessConsistency", {}, 32, 94290, long=True),
-    Caught("no-trunc", "TotalOrder", {"transactions": 2, "grain": "coarse"}, 34, 204527, long=True),
+    Caught("no-trunc", "TotalOrder", {"transactions": 2, "grain": "coarse"}, 34, 204533, long=True),
     Caught("uptodate-before-quorum", "CommittedLogDurability", {}, 15, 9217),
     Caught("uptodate-forgotten", "Deadlock", {}, 28, 30107),
     Caught("uptodate-forgotten", "Recovery", {}, 1, 45535),

@@ -84,8 +84,8 @@ class InProcessEnsemble(State):
             if sid in scope.missing:
                 self.servers[sid].role = Role.DOWN
         self.ghosts.initial_history = _encode_log(self.ghosts.initial_history)
-        for txns in (self.ghosts.committed, self.ghosts.proposed):
-            txns.value = frozenset(_encode_log(txns.value))
+        self.ghosts.set_committed(_encode_log(sorted(self.ghosts.committed.value)))
+        self.ghosts.proposed.value = frozenset(_encode_log(self.ghosts.proposed.value))
         if scope.election == "fine":
             for sid in scope.sids:
                 self.act(sid, lambda _me, _out: None)

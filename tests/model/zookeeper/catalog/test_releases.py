@@ -218,7 +218,7 @@ def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
     )
     golden(remarks())
     hidden = {"storage": "fine", "crashes": 2, "start": "divergent"}
-    assert "overwritten-snapshot (--revision 5)" in str(
+    assert "overwritten-snapshot (--revision 6)" in str(
         model.remark_on_pass(Scope(**hidden, revision=3), ("P1s",))
     )
     hidden = {"reconfigurations": 1, "start": "serving"}
