@@ -1,7 +1,8 @@
 """Checks that a server which has joined an epoch keeps no proposal that this or an earlier epoch started without.
 
 A server writes ``currentEpoch`` only after TRUNC or SNAP has removed such proposals. Its votes, its log events and its
-data directory each show a current epoch together with a transaction that the server has.
+data directory each show a current epoch together with a transaction that the server has. So does the initial history
+of an epoch that it leads.
 """
 
 from __future__ import annotations
@@ -144,6 +145,14 @@ class DiscardedProposalRule(Rule):
                 for entry in last_entries:
                     yield KeptTransaction(sid, files.current, entry.zxid, (files, entry))
 
+    def _list_revivals(self) -> Iterator[KeptTransaction]:
+        """Yield the last transaction of each initial history in a text log, if an earlier epoch started without it."""
+        for _, history in self._order.list_initial_histories():
+            is_certain = not (history.disks or history.doubt or history.may_be_stale)
+            omitting = self._find_omitting(history.zxid, history.events[-1]) if is_certain else None
+            if omitting and omitting.epoch < history.epoch:
+                yield KeptTransaction(history.leader, history.epoch, history.zxid, history.events)
+
     def _compare_epoch_starts(self) -> None:
         """Count the disks that continue an epoch's initial history, as a text log or another disk shows it.
 
@@ -169,7 +178,7 @@ class DiscardedProposalRule(Rule):
 
     def finish(self) -> None:
         self._compare_epoch_starts()
-        for kept in self._list_votes_and_disks():
+        for kept in (*self._list_votes_and_disks(), *self._list_revivals()):
             self._add(kept)
         reported: set[tuple[int | None, int]] = set()
         for server, epoch, zxid, events in self._kept.values():
