@@ -24,13 +24,17 @@ MUTANTS, SCOPE_MUTANTS = (
 )
 
 
-def check_mutant(folder, edits, *arguments):
+def copy_with_edits(folder, edits):
     package = shutil.copytree(Path(zabcheck.__file__).parent, folder / "zabcheck")
     for file, old, new in edits:
         path = package / "model/zookeeper" / file
         source = path.read_text(encoding="utf-8")
         assert source.count(old) == 1
         path.write_text(source.replace(old, new), encoding="utf-8")
+
+
+def check_mutant(folder, edits, *arguments):
+    copy_with_edits(folder, edits)
     return subprocess.run(
         [
             sys.executable,

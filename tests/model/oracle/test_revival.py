@@ -1,0 +1,77 @@
+"""With the election rule `vote-by-zxid`, an epoch commits a proposal that an earlier epoch has discarded."""
+
+import pytest
+
+from tests.checker.agreement import needs_core
+from tests.model.oracle.runs import compare_states
+from tests.model.zookeeper.test_remedies import COARSE, Run
+from tests.traces.oracle.agreement import get_verdicts
+from tests.traces.scripted_logs import ONE, serve
+from zabcheck import validate
+from zabcheck.cli.main import main
+from zabcheck.conformance.in_process.replay import replay_in_process
+from zabcheck.model.transaction import Txn, Zxid
+
+pytestmark = pytest.mark.slow
+
+
+def run_revival(omitting_epochs, **bounds):
+    """Server 3 alone logs 2.1, misses some epochs, and is elected again."""
+    run = Run("vote-by-zxid", crashes=9, partitions=2, epochs=9, **COARSE, **bounds)
+    run.take("elect(3, ⟨1, 2, 3⟩)")
+    run.settle(1, 2, 3)
+    run.take("leader_process_request(3)", "partition(1, 3)", "partition(2, 3)", "crash(3)", "restart(3)")
+    for _ in range(omitting_epochs):
+        run.settle(1, 2, 3)
+        run.take("elect(2, ⟨1, 2⟩)")
+        run.settle(1, 2)
+        run.take("crash(1)", "restart(1)", "crash(2)", "restart(2)")
+    run.take("heal(1, 3)", "elect(3, ⟨1, 3⟩)")
+    run.settle(1, 3)
+    return run
+
+
+@pytest.mark.parametrize("omitting_epochs", [1, 2])
+def test_the_guarantee_fails_with_its_sentence(omitting_epochs):
+    run = run_revival(omitting_epochs)
+    comparison = compare_states(run.stepper.evaluator, run.states)
+    assert comparison.list_false_sentences() == ["P2"]
+    assert comparison.failed_at == {"P2": comparison.recorder.history.establishments[-1].step}
+
+
+def test_the_oracle_refutes_revision_5():
+    run = run_revival(1, revision=5)
+    comparison = compare_states(run.stepper.evaluator, run.states)
+    assert comparison.failed_at == {}
+    assert comparison.find_refuted() == {"P2": ("revived", Txn(Zxid(2, 1), 1), 3, 4)}
+
+
+@pytest.mark.parametrize("omitting_epochs", [pytest.param(1, marks=pytest.mark.long), 2])
+def test_validate_reports_it_in_a_recording_of_servers(omitting_epochs, tmp_path):
+    run = run_revival(omitting_epochs)
+    assert replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path).agrees
+    assert get_verdicts(validate(tmp_path))["P2"] == "violated"
+
+
+@pytest.mark.parametrize("omitting_epochs", [1, 2])
+@pytest.mark.parametrize("is_established", [True, False])
+def test_validate_reports_it_in_text_logs_if_an_omitting_epoch_is_established(
+    omitting_epochs, is_established, tmp_path
+):
+    ensemble = serve()
+    ensemble.write(ONE + 6, 3)
+    for epoch in range(2, 2 + omitting_epochs):
+        ensemble.start(1, 2)
+        ensemble.elect(2, epoch, 1, completes=is_established)
+    ensemble.start(1, 3)
+    ensemble.elect(3, 2 + omitting_epochs, 1)
+    is_violated = get_verdicts(ensemble.validate(tmp_path))["P2"] == "violated"
+    assert is_violated == is_established
+
+
+@needs_core
+def test_validate_reports_it_in_exported_traces(tmp_path):
+    paths = [tmp_path / "trace.jsonl", tmp_path / "trace.itf.json"]
+    query = ["check", "failover", "--variant", "vote-by-zxid", "--property", "UncommittedDiscarded"]
+    assert main([*query, *(f"--export={path}" for path in paths)]) == 1
+    assert [get_verdicts(validate(path))["P2"] for path in paths] == ["violated"] * 2

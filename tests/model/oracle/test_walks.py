@@ -1,0 +1,46 @@
+"""No walk refutes a property. `python -m tests.model.oracle` takes many more."""
+
+from collections import Counter
+from random import Random
+
+import pytest
+
+from tests.model.oracle.campaign import ALL_SUBJECTS, tally_seed
+from tests.model.oracle.runs import ComparingWalker
+from tests.model.oracle.sentences import STATEMENTS
+from zabcheck.checker import Options
+from zabcheck.checker.exploration.problem import Problem
+from zabcheck.model import shipped
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("seeds", [1, pytest.param(20, marks=pytest.mark.long)])
+@pytest.mark.parametrize("subject", ALL_SUBJECTS)
+def test_each_property_fails_no_later_than_its_sentence(subject, seeds):
+    total = Counter()
+    for seed in range(seeds):
+        counts, failures = tally_seed(subject, seed, {})
+        assert failures == []
+        total += counts
+    assert total["epochs"] > total["walks"]
+
+
+@pytest.mark.long_cases("zookeeper")
+@pytest.mark.parametrize(
+    ("name", "variant", "bounds", "former"),
+    [
+        ("zookeeper", "vote-by-sid", {"release": "fixed", "crashes": 20, "grain": "coarse"}, 5),
+        ("zab", "restart-loses-log", {"restarts": 30, "timeouts": 30}, 2),
+    ],
+    ids=["zookeeper", "zab"],
+)
+def test_only_the_former_revision_forgets_the_deliveries_before_a_crash(name, variant, bounds, former):
+    def collect_refuted(**revision):
+        model = shipped(name)
+        scope = model.varied(model.scope(transactions=9, epochs=12, **bounds, **revision), [variant])
+        walker = ComparingWalker(Problem(model, scope, Options(tuple(STATEMENTS)), is_simulation=True))
+        return {refuted for seed in range(8) for refuted in walker.compare(Random(seed)).find_refuted()}
+
+    assert collect_refuted(revision=former) >= {"Agreement", "PrefixConsistency", "PrimaryIntegrity"}
+    assert collect_refuted() == set()
