@@ -62,6 +62,8 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
 
     if state.scope.rules.is_next(me.history.last_zxid, txn.zxid):
         rules.log(me.history, txn)
+        if state.scope.checks_whole_history and me.last_committed.index >= me.history.length:
+            record_delivery(state, me)  # a faulty synchronization left the index beyond the end of the log
         narrate(
             lambda: (
                 f"{format_server_name(follower)} writes {txn.zxid} to disk and acknowledges it"

@@ -44,3 +44,8 @@ def test_only_the_former_revision_forgets_the_deliveries_before_a_crash(name, va
 
     assert collect_refuted(revision=former) >= {"Agreement", "PrefixConsistency", "PrimaryIntegrity"}
     assert collect_refuted() == set()
+
+
+def test_a_follower_of_zab_delivers_what_it_logs_below_a_stale_commit_index():
+    counts, failures = tally_seed("zab", 8231124, {})
+    assert (counts["false Agreement"] > 0, failures) == (True, [])
