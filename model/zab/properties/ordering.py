@@ -80,8 +80,25 @@ def _among(proposals: frozenset[Proposal], transactions: Txns) -> frozenset[Txn]
     return frozenset(transactions) & {proposal.txn for proposal in proposals}
 
 
+def _among_originals(proposals: frozenset[Proposal], transactions: Txns) -> frozenset[Txn]:
+    """As `_among`, but without a value that only NEWLEADER has carried, under a zxid that PROPOSE gave to another."""
+    originals = {p.txn for p in proposals if p.epoch == p.txn.zxid.epoch}
+    zxids = {txn.zxid for txn in originals}
+    return frozenset(t for t in _among(proposals, transactions) if t in originals or t.zxid not in zxids)
+
+
 @model.invariant(name="Integrity", over=server)
 def integrity(state: State, server: Id) -> Verdict:
+    """Check that a server delivered only transactions that a leader broadcast, with their first values."""
+    if not state.scope.checks_whole_history:
+        return check_broadcast(state, server)
+    txns = get_delivered(state.servers[server])
+    return not txns or broadcast_properties.check_integrity(
+        server, txns, state.proposals.view(_among_originals, txns)
+    )
+
+
+def check_broadcast(state: State, server: Id) -> Verdict:
     """Check that a server delivered only transactions that a leader broadcast."""
     txns = get_delivered(state.servers[server])
     return not txns or broadcast_properties.check_integrity(server, txns, state.proposals.view(_among, txns))

@@ -12,10 +12,10 @@ from zabcheck.checker import because
 from zabcheck.model.broadcast_properties import check_agreement, filter_before_epoch, find_missing
 from zabcheck.model.formatting import format_server_name, format_zxids
 from zabcheck.model.zab.properties.ordering import (
+    check_broadcast,
     check_current_order,
     get_delivered,
     get_delivered_pair,
-    integrity,
 )
 from zabcheck.model.zab.scope import model, ordered_pair, pair, server, server_and_epoch
 from zabcheck.model.zab.state import Phase, Role
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 @model.invariant(name="PublishedIntegrity", over=server)
 def published_integrity(state: State, server: Id) -> Verdict:
     """Check Integrity for followers only."""
-    return state.servers[server].role is not Role.FOLLOWING or integrity(state, server)
+    return state.servers[server].role is not Role.FOLLOWING or check_broadcast(state, server)
 
 
 @model.invariant(name="PublishedAgreement", over=pair)

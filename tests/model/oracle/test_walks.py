@@ -46,6 +46,14 @@ def test_only_the_former_revision_forgets_the_deliveries_before_a_crash(name, va
     assert collect_refuted() == set()
 
 
-def test_a_follower_of_zab_delivers_what_it_logs_below_a_stale_commit_index():
-    counts, failures = tally_seed("zab", 8231124, {})
-    assert (counts["false Agreement"] > 0, failures) == (True, [])
+@pytest.mark.parametrize(
+    ("seed", "name"),
+    [
+        pytest.param(8231124, "Agreement", id="a follower logs below a stale commit index"),
+        pytest.param(8232158, "Integrity", id="NEWLEADER carries an altered value"),
+    ],
+)
+def test_a_rare_walk_of_zab_violates_the_property(seed, name):
+    counts, failures = tally_seed("zab", seed, {})
+    assert counts[f"false {name}"] > 0
+    assert failures == []
