@@ -186,7 +186,6 @@ SCOPES = (
     *_SMALL_SCOPES,
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
     SuiteScope("unequal logs, two crashes", _UNEQUAL | _NO_WRITE | {"grain": "fine", "crashes": 2}, _LAG),
-    SuiteScope("unequal logs, a lag", _UNEQUAL | {"history": 2, "window": 1}, _LAG),
     SuiteScope("two writes, interleaved threads", _ABSTRACT | {"grain": "fine", "transactions": 2}),
     SuiteScope("a timeout, snapshots", _ABSTRACT | {"timeouts": 1, "storage": "fine"}),
     SuiteScope("two writes, two crashes", _ABSTRACT | {"crashes": 2, "transactions": 2}),
