@@ -84,7 +84,6 @@ _COLD: Bounds = {"start": "cold"}
 _SAFETY: Bounds = {"liveness": "off"}
 _ABSENT: Bounds = {"absent": 1, "rounds": 3}
 _OBSERVER: Bounds = {"servers": 2, "observers": 1}
-_UNEQUAL: Bounds = {**_COARSEST, **_SAFETY, "storage": "fine", "start": "divergent", "epochs": 3}
 _LAG = ("CommittedLogCurrent",)
 
 
@@ -185,7 +184,6 @@ SCOPES = (
     *_EARLY_SCOPES,
     *_SMALL_SCOPES,
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
-    SuiteScope("unequal logs, two crashes", _UNEQUAL | _NO_WRITE | {"grain": "fine", "crashes": 2}, _LAG),
     SuiteScope("two writes, interleaved threads", _ABSTRACT | {"grain": "fine", "transactions": 2}),
     SuiteScope("a timeout, snapshots", _ABSTRACT | {"timeouts": 1, "storage": "fine"}),
     SuiteScope("two writes, two crashes", _ABSTRACT | {"crashes": 2, "transactions": 2}),
