@@ -19,6 +19,7 @@ from tests.compatibility import (
     model_surface,
     python_surface,
 )
+from zabcheck.model import zab
 from zabcheck.model.zookeeper.catalog.revisions import LATEST_REVISION
 
 HERE = Path(__file__).parent
@@ -36,12 +37,13 @@ def collect(pinned):
         commands = merge(command_surface.collect(), apache_surface.collect(), explorer_surface.collect())
         models = [model["name"] for model in json.loads(Path("models.json").read_bytes())]
     surface = merge(commands.items(), model_surface.collect(models), python_surface.collect(pinned))
-    # This default follows the model, whose corrections it selects.
-    latest = re.compile(rf"\brevision={LATEST_REVISION}$")
-    return {
-        subject: {latest.sub("revision=latest", each) for each in entries}
-        for subject, entries in surface.items()
-    }
+    return {subject: name_latest_revision(subject, entries) for subject, entries in surface.items()}
+
+
+def name_latest_revision(subject, entries):
+    """This default follows the model, whose corrections it selects. `zab` numbers its revisions separately."""
+    latest = zab.Scope.revision if re.search(r"\bzab\b", subject) else LATEST_REVISION
+    return {re.sub(rf"\brevision={latest}$", "revision=latest", each) for each in entries}
 
 
 def merge(*sources):

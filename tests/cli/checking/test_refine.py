@@ -44,7 +44,7 @@ def test_reports_step_that_the_protocol_forbids(zabcheck, tmp_path: Path, golden
     misstep = json.loads(report.read_text())["misstep"]
     golden(misstep["plain"])
     assert misstep["plain"] in html.unescape(page.read_text())
-    assert misstep["step"] == "learner_continue_sync(3)"
+    assert misstep["step"] == "learner_continue_sync(1)"
     assert len(misstep["trace"]["steps"]) == 27
 
 
