@@ -74,6 +74,9 @@ def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     yield Remark(RemarkKind.BOUNDS, describe_bounds(scope))
     if scope.snapshots and not scope.takes_periodic_snapshots:
         yield Remark(RemarkKind.NOT_COVERED, "periodic snapshots, because --snapshots needs --storage fine")
+    if not scope.features.checks_whole_history:
+        gap = f"a discarded proposal that returns in a later epoch, which revision {scope.revision} can miss"
+        yield Remark(RemarkKind.NOT_COVERED, f"the check does not cover {gap}", gap, ("P2",))
     guarantees = () if scope.release == FIXED else tuple(STATEMENT_BY_GUARANTEE)
     yield from list_missed_bugs(scope, selected or guarantees)
     checks_no_guarantee = scope.phases == "election" or (selected and set(selected).isdisjoint(guarantees))

@@ -2,7 +2,7 @@
 
 A server writes ``currentEpoch`` only after TRUNC or SNAP has removed such proposals. Its votes, its log events and its
 data directory each show a current epoch together with a transaction that the server has. So does the initial history
-of an epoch that it leads.
+of an epoch that it leads, and the end of a DIFF or SNAP after which it serves.
 """
 
 from __future__ import annotations
@@ -11,11 +11,23 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import get_counter, get_epoch, unpack_zxid
-from zabcheck.traces.event import ElectionBegan, EpochSet, Hex, Loaded, Logged, SyncReceived
+from zabcheck.traces.event import (
+    ElectionBegan,
+    EpochSet,
+    Hex,
+    Loaded,
+    Logged,
+    Missing,
+    Notified,
+    RoleTaken,
+    SyncReceived,
+    UptodateReceived,
+)
 from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.details.logs import DiscardedProposalKept
 from zabcheck.traces.results.outcome import RemovedProposal
 from zabcheck.traces.rules.base import Rule, Violation, declare_property
+from zabcheck.traces.rules.completed_syncs import CompletedSyncs
 from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
 from zabcheck.traces.track import is_disk_track
 
@@ -71,6 +83,7 @@ class DiscardedProposalRule(Rule):
         self._order = order
         self._epoch_rule = epoch_rule
         self._disk_rule = disk_rule
+        self._completed = CompletedSyncs(context)
         self._known = context.histories.create_incarnation_state(lambda _: KnownHistory())
         # By server, current epoch and the transaction's epoch. An epoch omits a suffix, so the last one suffices.
         self._kept: dict[tuple[int | None, int, int], KeptTransaction] = {}
@@ -84,6 +97,10 @@ class DiscardedProposalRule(Rule):
             Logged: self._on_transaction,
             SyncReceived: self._on_sync_received,
             EpochSet: self._on_epoch_set,
+            UptodateReceived: self._completed.on_uptodate,
+            Notified: self._completed.on_notified,
+            RoleTaken: self._completed.forget,
+            Missing: self._completed.forget,
         }
 
     def _on_transaction(self, event: Loaded | ElectionBegan | Logged) -> None:
@@ -98,13 +115,20 @@ class DiscardedProposalRule(Rule):
             self._add(KeptTransaction(event.server, int(known.epoch_set.epoch), event.zxid, events))
 
     def _on_sync_received(self, event: SyncReceived) -> None:
+        self._completed.forget(event)
         if event.mode != "diff":
             last_by_epoch = self._known.get(event.server).last_by_epoch
             self._syncs |= {(last.zxid, event.server or 0): event for last in last_by_epoch.values()}
             last_by_epoch.clear()
 
+    @property
+    def _may_repeat_zxids(self) -> bool:
+        return self._order.has_reused_numbers or bool(self._order.replaced.by_server)
+
     def _find_omitting(self, zxid: int, event: Base) -> InitialHistory | None:
         history = self._order.find_histories(zxid, event).find_omitting(zxid)
+        if not self._may_repeat_zxids:
+            history = history or self._completed.initial_histories.find_omitting(zxid)
         return history if history and not history.may_be_stale else None
 
     def find_removed(self) -> RemovedProposal | None:
@@ -152,6 +176,10 @@ class DiscardedProposalRule(Rule):
             omitting = self._find_omitting(history.zxid, history.events[-1]) if is_certain else None
             if omitting and omitting.epoch < history.epoch:
                 yield KeptTransaction(history.leader, history.epoch, history.zxid, history.events)
+        for vote, sync in () if self._may_repeat_zxids else self._completed.older_histories:
+            omitting = self._find_omitting(sync.zxid, sync)
+            if omitting and omitting.epoch <= vote.epoch:
+                yield KeptTransaction(sync.server, int(vote.epoch), sync.zxid, (vote, sync))
 
     def _compare_epoch_starts(self) -> None:
         """Count the disks that continue an epoch's initial history, as a text log or another disk shows it.

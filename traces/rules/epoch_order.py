@@ -21,8 +21,6 @@ from zabcheck.traces.event import (
     Activated,
     FirstProposal,
     LearnerLost,
-    Looking,
-    Missing,
     Notified,
     RoleTaken,
     Started,
@@ -33,6 +31,7 @@ from zabcheck.traces.event import (
 from zabcheck.traces.history.clocks import MAX_DELAY_SECONDS, TOLERANCE_SECONDS
 from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.rules.base import Rule
+from zabcheck.traces.rules.completed_syncs import find_current_sync
 from zabcheck.traces.rules.initial_histories import (
     InitialHistories,
     InitialHistory,
@@ -136,16 +135,10 @@ class EpochOrder(Rule):
     def _on_followed(self, event: FirstProposal | UptodateReceived, epoch: int) -> None:
         """Record an epoch's initial history, if a serving learner was synchronized to a zxid of an earlier epoch."""
         history = self.context.histories.get(event.server)
-        sync = history.find(SyncReceived, unless=(Started, Looking, Missing, RoleTaken))
+        sync = find_current_sync(history)
         since = (SyncReceived, FirstProposal)
         uptodate = event if isinstance(event, UptodateReceived) else history.find(UptodateReceived, since)
-        if (
-            sync
-            and uptodate
-            and sync.mode != "trunc"
-            and get_epoch(sync.zxid) < epoch
-            and not history.may_have_log_gap
-        ):
+        if sync and uptodate and get_epoch(sync.zxid) < epoch:
             activation = infer_activation(uptodate, epoch)
             self._followed.setdefault(
                 epoch, InitialHistory(activation, int(sync.zxid), sync, history.candidate)

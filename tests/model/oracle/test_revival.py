@@ -7,7 +7,7 @@ from tests.model.oracle.runs import compare_states
 from tests.model.zookeeper.test_remedies import COARSE, Run
 from tests.traces.oracle.agreement import get_verdicts
 from tests.traces.scripted_logs import ONE, serve
-from zabcheck import validate
+from zabcheck import check, validate
 from zabcheck.cli.main import main
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.model.transaction import Txn, Zxid
@@ -75,3 +75,26 @@ def test_validate_reports_it_in_exported_traces(tmp_path):
     query = ["check", "failover", "--variant", "vote-by-zxid", "--property", "UncommittedDiscarded"]
     assert main([*query, *(f"--export={path}" for path in paths)]) == 1
     assert [get_verdicts(validate(path))["P2"] for path in paths] == ["violated"] * 2
+
+
+@needs_core
+@pytest.mark.parametrize(("revision", "count"), [(5, 1), (6, 0)])
+def test_a_pass_of_revision_5_names_its_gap(revision, count):
+    result = check("failover", {"servers": 2, "election": "coarse", "revision": revision})
+    assert sum("returns in a later epoch" in gap for gap in result.not_covered) == count
+
+
+@pytest.mark.parametrize("logs", [(1,), (1, 2), (1, 3), (2, 3)], ids=str)
+@pytest.mark.parametrize("history", ["revived", "truncated", "never omitted"])
+def test_validate_reports_it_without_the_log_of_a_leader(logs, history, tmp_path):
+    """Server 2 leads the epoch that omits the proposal, and server 3 has the proposal."""
+    ensemble = serve()
+    ensemble.write(ONE + 6, 3)
+    ensemble.start(1, 2)
+    ensemble.elect(2, 2, 1, completes=history != "never omitted")
+    ensemble.start(1, 3)
+    leader, follower = (1, 3) if history == "truncated" else (3, 1)
+    ensemble.elect(leader, 3, follower)
+    ensemble.logs = {sid: ensemble.logs[sid] for sid in logs}
+    is_violated = get_verdicts(ensemble.validate(tmp_path, voters=(1, 2, 3)))["P2"] == "violated"
+    assert is_violated == (history == "revived")
