@@ -23,8 +23,9 @@ GENERAL_WARNING = "3.9.6 violates a guarantee in other checks"
         ("failover", {"properties": ("CommittedSurvives",)}, WARNING),
         ("failover", {"properties": ("Integrity",)}, GENERAL_WARNING),
         ("fle", {}, GENERAL_WARNING),
+        ("fle-voter", {}, GENERAL_WARNING),
     ],
-    ids=["default", "composed", "guarantee", "other property", "election"],
+    ids=["default", "composed", "guarantee", "other property", "election", "voter"],
 )
 def test_the_warning_is_also_listed_as_not_covered(model, options, start):
     result = zabcheck.check(model, BOUNDS, zabcheck.Options(**options))
@@ -59,3 +60,8 @@ def test_pytest_prints_the_warning(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=1)
     assert f"Warning: {WARNING}" in result.stdout.str()
+
+
+def test_a_refinement_check_warns(capsys):
+    assert main(["refine", "failover", "--release", "3.9.6", "--servers", "2", "--crashes", "0"]) == 0
+    assert GENERAL_WARNING in capsys.readouterr().out

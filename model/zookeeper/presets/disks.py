@@ -20,7 +20,7 @@ from zabcheck.model.zookeeper.bounds import describe_bounds
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.directories import LATEST_EPOCH
 from zabcheck.model.zookeeper.ensemble import State, initial
-from zabcheck.model.zookeeper.scope import Scope
+from zabcheck.model.zookeeper.scope import Scope, describe_release
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.transitions import faults
@@ -54,7 +54,7 @@ class DiskScope(Scope):
     grain: str = override_default(Scope, "grain", "coarse")
     storage: str = override_default(Scope, "storage", "fine")
     release: str = override_default(Scope, "release", FIXED)
-    length: int = option(3, "maximum number of committed transactions in the generated directories")
+    commits: int = option(3, "maximum number of committed transactions in the generated directories")
 
     @property
     def overwrites_snapshots(self) -> bool:
@@ -85,6 +85,14 @@ model.variants = {name: replace(each, needs={}, caught_by=()) for name, each in 
 model.base, model.expects_unfired_transitions = model, True
 
 
+@model.called("release")
+def describe_subject(scope: DiskScope) -> str:
+    """Put the caveat in the verdict, which also titles the diagrams, a replay and a written test."""
+    return describe_release(scope).replace(
+        "ZooKeeper", "ZooKeeper (on generated, possibly unreachable disks)"
+    )
+
+
 @model.initial
 def build_stopped_ensemble(scope: DiskScope) -> DiskState:
     """Build the state in which all servers are down, with empty disks."""
@@ -107,7 +115,7 @@ def build_stopped_ensemble(scope: DiskScope) -> DiskState:
 def generate_history(state: DiskState, server: int) -> None:
     """A server gets a generated directory that has a whole committed history."""
     require(state.loading == server)
-    history, ghosts = choose(directories.list_histories(state.scope.length)), state.ghosts
+    history, ghosts = choose(directories.list_histories(state.scope.commits)), state.ghosts
     ghosts.established_epoch, ghosts.initial_history = LATEST_EPOCH, make_log(*history)
     ghosts.led.value = frozenset(range(1, LATEST_EPOCH + 1))
     ghosts.set_committed(ghosts.initial_history)
@@ -175,5 +183,5 @@ def warn_of_generated_start(_scope: DiskScope, violated: ViolationContext[Any] |
 @model.pass_remarks
 def describe_directories(scope: DiskScope, _selected: tuple[str, ...]) -> Iterator[Remark]:
     """Yield the bounds of a pass."""
-    committed = format_count(scope.length, "committed transaction")
+    committed = format_count(scope.commits, "committed transaction")
     yield Remark(RemarkKind.BOUNDS, f"generated directories with up to {committed}; {describe_bounds(scope)}")

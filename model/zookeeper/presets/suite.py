@@ -193,14 +193,14 @@ SCOPES = (
     # After the others, whose counterexamples are known to be reachable.
     SuiteScope(
         "generated disks, a crash",
-        {"length": 2, "crashes": 1, "grain": "fine"},
+        {"commits": 2, "crashes": 1, "grain": "fine"},
         base=disks.model,
         liveness=False,
     ),
-    SuiteScope("generated disks", {"length": 4}, base=disks.model, liveness=False),
+    SuiteScope("generated disks", {"commits": 4}, base=disks.model, liveness=False),
     SuiteScope(
         "generated disks, an election",
-        {"length": 1, "absent": 0, "grain": "fine", "discovery": "coarse"},
+        {"commits": 1, "absent": 0, "grain": "fine", "discovery": "coarse"},
         base=disks.model,
         liveness=False,
     ),

@@ -26,6 +26,7 @@ from zabcheck.checker.dsl.proxy_classes import view_item
 from zabcheck.model.properties import MODEL_GLOSSARY
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper import model as zookeeper
+from zabcheck.model.zookeeper.bug_attribution import warn_of_release
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.ensemble import new_server
 from zabcheck.model.zookeeper.protocol import election
@@ -91,6 +92,7 @@ class State:
 
 model = Model("fle-voter", "one server's election against any notifications", VoterScope, MODEL_GLOSSARY)
 model.called("release")(describe_release)
+model.pass_remarks(lambda scope, _selected: warn_of_release(scope))
 model.variants = {name: replace(v, needs={}, caught_by=()) for name, v in zookeeper.variants.items()}
 model.properties |= {name: zookeeper.properties[name] for name in ("DecisionSupport", "OwnRound")}
 leader_eligible = model.assertion("LeaderEligible")

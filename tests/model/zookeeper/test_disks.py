@@ -63,7 +63,7 @@ def test_directories_have_snapshots_gaps_and_discarded_proposals():
 @pytest.mark.slow
 @needs_core
 def test_a_pass_exercises_both_guarantees_and_each_way_to_synchronize():
-    result = zabcheck.check("disks", {"length": 2})
+    result = zabcheck.check("disks", {"commits": 2})
     assert (result.verdict, result.properties["CatchUp"].verdict) == ("holds", "holds")
     assert not any(result.properties[name].vacuous for name in ("P1s", "P2"))
     assert {result.properties[name].verdict for name in ("EmptyDiff", "Diff", "Trunc", "Snap")} == {"reached"}
@@ -73,10 +73,11 @@ def test_a_pass_exercises_both_guarantees_and_each_way_to_synchronize():
 @needs_core
 def test_a_counterexample_shows_its_directories_and_replays_only_on_the_model(tmp_path, capsys):
     path = tmp_path / "result.json"
-    for command in (f"check disks --length 1 --variant ZOOKEEPER-1549 --json {path}", f"replay {path}"):
+    for command in (f"check disks --commits 1 --variant ZOOKEEPER-1549 --json {path}", f"replay {path}"):
         assert main(command.split()) == 1
         printed = " ".join("".join(capsys.readouterr()).split())
         assert "generated data directories, which may be unreachable" in printed
+        assert printed.startswith("violated: ZooKeeper (on generated, possibly unreachable disks)")
         assert "server 2 gets" in printed
     assert "replaying on the model only" in printed
     result = json.loads(path.read_text())
@@ -100,3 +101,8 @@ def test_refuses_a_real_release_and_options_that_the_directories_do_not_fit(opti
 def test_the_suite_generates_no_disks_for_a_real_release(release, count):
     queries = prepare_suite({"release": release}, Options(), ())
     assert [query.model.name for query in queries].count("disks") == count
+
+
+@pytest.mark.slow
+def test_walks_find_a_fault():
+    assert main(["simulate", "disks", "--variant", "no-trunc", "--walks", "200", "--workers", "1"]) == 1

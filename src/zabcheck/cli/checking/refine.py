@@ -84,6 +84,11 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.tty.summary import Field, label_warnings
 
     result = replace(result, subject=query.subject)
+    warnings = query.warnings
+    if result.verdict == "holds" and model.base.name == "zookeeper":
+        from zabcheck.model.zookeeper.bug_attribution import warn_of_release
+
+        warnings += tuple(map(str, warn_of_release(query.varied_scope)))
     bounds = Field("Bounds", format_flags(list_main_bounds(query.varied_scope)))
     writer.write_and_show(
         serialize_refinement(result),
@@ -92,8 +97,8 @@ def run(arguments: Sequence[str]) -> int:
         brief=replace(
             summarize_refinement(result),
             details=(bounds,) if result.verdict == "holds" else (),
-            caveats=(*label_warnings(query.warnings), *(Field("Note", remark) for remark in query.remarks)),
-            warnings=query.warnings,
+            caveats=(*label_warnings(warnings), *(Field("Note", remark) for remark in query.remarks)),
+            warnings=warnings,
             next_commands=(("Details", format_command(args, "--verbose")),),
         ),
     )
