@@ -18,9 +18,9 @@ from zabcheck.model.zookeeper.presets import suite
 
 pytestmark = [pytest.mark.slow, needs_core]
 
-MUTANTS, SCOPE_MUTANTS = (
+MUTANTS, SCOPE_MUTANTS, BLIND_MUTANTS = (
     tomllib.loads(Path(__file__).with_name(name).read_text(encoding="utf-8"))
-    for name in ("source_mutants.toml", "scope_mutants.toml")
+    for name in ("source_mutants.toml", "scope_mutants.toml", "blind_mutants.toml")
 )
 
 
@@ -62,9 +62,9 @@ def check_mutant(folder, edits, *arguments):
     "txn-log-gap-by-length",
     "snapshot-guard-compares-epochs",
 )
-@pytest.mark.parametrize("name", SCOPE_MUTANTS)
+@pytest.mark.parametrize("name", SCOPE_MUTANTS | BLIND_MUTANTS)
 def test_the_named_scope_fails(name, tmp_path):
-    mutant = SCOPE_MUTANTS[name]
+    mutant = (SCOPE_MUTANTS | BLIND_MUTANTS)[name]
     number = [scope.name for scope in suite.SCOPES].index(mutant["scope"])
     query = prepare_suite(None, Options(), ())[number]
     assert not query.model.properties[mutant["property"]].opt_in
