@@ -18,7 +18,8 @@ from zabcheck.model.zookeeper.catalog.versions import version_key
 # Determined at import, before the tests replace the user's cache directory.
 CACHE = user_cache_path("zabcheck") / "zookeeper"
 CHECKSUMS = {path.stem: path for path in Path(__file__).parent.glob("*.sha256")}
-PINNED = sorted(CHECKSUMS, key=version_key)
+# The releases of the tests that run on every kind of build. The others with checksums serve single tests.
+PINNED = ["3.8.6", "3.9.6"]
 DEBIAN = "Debian"
 # The class path of Debian's package.
 JARS = [DEBIAN_JAR_DIR / f"{name}.jar" for name in ("zookeeper", "slf4j-log4j12", "log4j-1.2")]

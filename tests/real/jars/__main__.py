@@ -91,11 +91,11 @@ def parse_release(text):
 
 def main(arguments=None):
     parser = argparse.ArgumentParser(prog="python -m tests.real.jars", description=__doc__)
-    parser.add_argument("releases", nargs="*", type=parse_release, help=f"default: {' '.join(PINNED)}")
+    parser.add_argument("releases", nargs="*", type=parse_release, help=f"default: {' '.join(sorted(CHECKSUMS))}")
     parser.add_argument("--libraries", type=parse_release, metavar="RELEASE", help="use its libraries")
     options = parser.parse_args(arguments)
     try:
-        for release in options.releases or PINNED:
+        for release in options.releases or sorted(CHECKSUMS):
             print(download(release, options.libraries or release), flush=True)  # noqa: T201
     except DownloadError as error:
         return str(error)
