@@ -91,7 +91,9 @@ def parse_release(text):
 
 def main(arguments=None):
     parser = argparse.ArgumentParser(prog="python -m tests.real.jars", description=__doc__)
-    parser.add_argument("releases", nargs="*", type=parse_release, help=f"default: {' '.join(sorted(CHECKSUMS))}")
+    parser.add_argument(
+        "releases", nargs="*", type=parse_release, help=f"default: {' '.join(sorted(CHECKSUMS))}"
+    )
     parser.add_argument("--libraries", type=parse_release, metavar="RELEASE", help="use its libraries")
     options = parser.parse_args(arguments)
     try:
