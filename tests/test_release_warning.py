@@ -65,3 +65,9 @@ def test_pytest_prints_the_warning(pytester):
 def test_a_refinement_check_warns(capsys):
     assert main(["refine", "failover", "--release", "3.9.6", "--servers", "2", "--crashes", "0"]) == 0
     assert GENERAL_WARNING in capsys.readouterr().out
+
+
+def test_a_full_screen_keeps_the_warning(capsys):
+    assert main(["check", "zookeeper", "--servers", "2"]) == 0
+    printed = " ".join(capsys.readouterr().out.split())
+    assert "Warning: with other bounds, known bugs violate CommittedSurvives, UncommittedDiscarded" in printed

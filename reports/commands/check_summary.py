@@ -85,7 +85,7 @@ def summarize_check(result: CheckResult) -> Summary:
 def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]) -> Summary:
     """Return the summary with ``commands``. If it is too long, omit the gaps of vacuous properties.
 
-    If that is not enough, a vacuous pass also omits the commands.
+    A vacuous pass also shortens the warnings of known violations and, if that is not enough, omits the commands.
     """
     summary = replace(summarize_check(result), next_commands=commands)
     vacuous = {name for name, outcome in result.properties.items() if outcome.vacuous}
@@ -97,9 +97,23 @@ def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]
         and vacuous.issuperset(remark.properties)
     }
     shorter = replace(summary, caveats=tuple(field for field in summary.caveats if field not in optional))
+    if result.vacuous:
+        shorter = _merge_known_violations(shorter, result)
     shortest = replace(shorter, next_commands=()) if result.vacuous and not result.trace else shorter
     # If none fits, omitting the lines gains nothing.
     return choose_layout((summary, shorter, shortest, summary)) if shortest != summary else summary
+
+
+def _merge_known_violations(summary: Summary, result: CheckResult) -> Summary:
+    """Replace the warnings on violations in other bounds by one that names only the properties."""
+    known = [r for r in result.typed_remarks if r.kind is RemarkKind.KNOWN_VIOLATION and r.properties]
+    if not known:
+        return summary
+    names = tuple(name for remark in known for name in remark.properties)
+    merged = replace(known[0], brief="with other bounds, known bugs violate {}", properties=names)
+    replaced = {label_remark(remark, result.labels) for remark in known}
+    others = (field for field in summary.caveats if field not in replaced)
+    return replace(summary, caveats=(label_remark(merged, result.labels), *others))
 
 
 def _print_body(console: Console, result: CheckResult) -> None:
