@@ -144,8 +144,11 @@ FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 	CC=gcc ZABCHECK_CORE=required ZABCHECK_CFLAGS="-g -O1 -fno-omit-frame-pointer $(FLAGS)" \
 		$(DEV) -m pip $(PIP_INSTALL) --no-build-isolation --no-deps --target $@ .
 
+# A sanitizer's own memory would reach this test's limit too early.
+MEMORY_TEST := tests/checker/exploration/test_liveness.py::test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit
+
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' --deselect $(MEMORY_TEST) -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
 
 bench: .venv/tools
 	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done
