@@ -149,7 +149,7 @@ class CommitTracker(Rule):
             self._find_quorum(epoch, (each for each in logged if each.is_live)),
             self._find_quorum(epoch, logged),
         ):
-            if holders and self._excludes_interrupted_diff(epoch, holders, observations):
+            if holders and self._excludes_later_diff(epoch, holders, observations):
                 yield _build_commit(epoch, holders)
         yield from self._list_omitted_snapshots(epoch, observations)
         unproven = [*self._list_unproven_commits(epoch, observations)] if observations else []
@@ -204,18 +204,21 @@ class CommitTracker(Rule):
                 return [*holders.values()]
         return []
 
-    def _excludes_interrupted_diff(
+    def _excludes_later_diff(
         self, epoch: Epoch, holders: list[Observation], observations: list[Observation]
     ) -> bool:
         """Return whether the holders got the transaction in its own epoch, as far as an omission of it goes."""
         omitting = self._order.find_omitting(holders[-1].zxid, epoch.numbering)
         # The log of such a server would show a later DIFF.
         followed = {each.server for each in observations if each.is_live or each.proof is Proof.RECEIVED}
+        if all(each.server in followed for each in holders):
+            return True
+        # The leader that revives a proposal sends it to a quorum.
+        if omitting is None or self._order.is_revived(holders[-1].zxid, epoch.numbering):
+            return False
         # One unestablished epoch suffices to give a proposal to an observer.
         failed = 1 if self._order.is_observer(holders[-1].server) else EPOCHS_OF_INTERRUPTED_DIFF
-        return all(each.server in followed for each in holders) or (
-            omitting is not None and omitting.epoch <= epoch.number + failed
-        )
+        return omitting.epoch <= epoch.number + failed
 
     def _list_unproven_commits(self, epoch: Epoch, observations: list[Observation]) -> Iterator[Commit]:
         """Yield the last transactions that a quorum received or may have had, if a later epoch omits them.

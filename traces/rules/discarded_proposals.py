@@ -170,12 +170,13 @@ class DiscardedProposalRule(Rule):
                     yield KeptTransaction(sid, files.current, entry.zxid, (files, entry))
 
     def _list_revivals(self) -> Iterator[KeptTransaction]:
-        """Yield the last transaction of each initial history in a text log, if an earlier epoch started without it."""
+        """Yield the last transaction of each initial history, if an earlier epoch started without it."""
         for _, history in self._order.list_initial_histories():
-            is_certain = not (history.disks or history.doubt or history.may_be_stale)
+            is_certain = not (history.doubt or history.may_be_stale)
             omitting = self._find_omitting(history.zxid, history.events[-1]) if is_certain else None
             if omitting and omitting.epoch < history.epoch:
-                yield KeptTransaction(history.leader, history.epoch, history.zxid, history.events)
+                server = history.disks[0] if history.disks else history.leader
+                yield KeptTransaction(server, history.epoch, history.zxid, history.events)
         for vote, sync in () if self._may_repeat_zxids else self._completed.older_histories:
             omitting = self._find_omitting(sync.zxid, sync)
             if omitting and omitting.epoch <= vote.epoch:

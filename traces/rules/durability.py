@@ -138,7 +138,10 @@ class DurabilityRule(Rule):
     def _check_commit(self, commit: Commit, finals: Mapping[int, DiskHistory]) -> None:
         """Check one commit. A loss is reported once, by the first kind of evidence that shows it beyond doubt."""
         context, zxid = self.context, commit.zxid
-        later_disks = [history for history in finals.values() if history.has_later_epoch(get_epoch(zxid))]
+        # The epochs before a revival rightly lack the proposal. `DiscardedProposalRule` reports the revival.
+        is_revival = commit.epoch and self.order.is_revived(zxid, commit.numbering)
+        last_exempt = commit.epoch - 1 if is_revival else get_epoch(zxid)
+        later_disks = [history for history in finals.values() if history.has_later_epoch(last_exempt)]
         lacking = next((history for history in later_disks if history.contains(zxid) is False), None)
         omitting = self.order.find_omitting(zxid, commit.numbering, commit.epoch)
         if omitting and (

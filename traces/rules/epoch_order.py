@@ -285,6 +285,15 @@ class EpochOrder(Rule):
         later = (history for histories in self._histories[numbering + 1 :] for history in histories.ordered)
         return next((history for history in later if history.zxid < zxid), None)
 
+    def is_revived(self, zxid: int, numbering: int) -> bool:
+        """Return whether an epoch starts with a transaction that an earlier epoch started without."""
+        histories = self._histories[numbering]
+        omitting = histories.find_omitting(zxid)
+        return omitting is not None and any(
+            each.epoch > omitting.epoch and get_epoch(each.zxid) == get_epoch(zxid) and each.zxid >= zxid
+            for each in histories.ordered
+        )
+
     def find_containing(self, zxid: int, numbering: int, after: int = 0) -> InitialHistory | None:
         return self._histories[numbering].find_containing(zxid, after)
 

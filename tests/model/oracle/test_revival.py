@@ -1,5 +1,7 @@
 """With the election rule `vote-by-zxid`, an epoch commits a proposal that an earlier epoch has discarded."""
 
+import shutil
+
 import pytest
 
 from tests.checker.agreement import needs_core
@@ -15,7 +17,7 @@ from zabcheck.model.transaction import Txn, Zxid
 pytestmark = pytest.mark.slow
 
 
-def run_revival(omitting_epochs, **bounds):
+def run_revival(omitting_epochs, *, with_proposals=False, **bounds):
     """Server 3 alone logs 2.1, misses some epochs, and is elected again."""
     run = Run("vote-by-zxid", crashes=9, partitions=2, epochs=9, **COARSE, **bounds)
     run.take("elect(3, ⟨1, 2, 3⟩)")
@@ -25,6 +27,8 @@ def run_revival(omitting_epochs, **bounds):
         run.settle(1, 2, 3)
         run.take("elect(2, ⟨1, 2⟩)")
         run.settle(1, 2)
+        if with_proposals:
+            run.take("leader_process_request(2)")
         run.take("crash(1)", "restart(1)", "crash(2)", "restart(2)")
     run.take("heal(1, 3)", "elect(3, ⟨1, 3⟩)")
     run.settle(1, 3)
@@ -51,6 +55,20 @@ def test_validate_reports_it_in_a_recording_of_servers(omitting_epochs, tmp_path
     run = run_revival(omitting_epochs)
     assert replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path).agrees
     assert get_verdicts(validate(tmp_path))["P2"] == "violated"
+
+
+def test_validate_does_not_take_it_for_a_loss(tmp_path):
+    """One disk has a later epoch without the proposal, and a quorum of disks has the proposal."""
+    run = run_revival(1, with_proposals=True, transactions=3)
+    run.take("leader_process_request(3)")
+    run.settle(1, 3)
+    assert replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path).agrees
+    complete = validate(tmp_path)
+    for server in ("s1", "s3"):
+        shutil.rmtree(next((tmp_path / server).rglob("recording")))
+    for verdicts in map(get_verdicts, (complete, validate(tmp_path))):
+        assert verdicts["P2"] == "violated"
+        assert verdicts["P1s"] != "violated"
 
 
 @pytest.mark.parametrize("omitting_epochs", [1, 2])
