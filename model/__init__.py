@@ -76,6 +76,8 @@ RESTART_INPUTS = ("recording", "quorum", "down", "wipe", "restore", "repair", "f
 
 # The preset whose servers start from generated data directories.
 DISKS = "disks"
+# The caveat of every counterexample of that model.
+UNREACHABLE = "this run starts from generated data directories, which may be unreachable"
 
 # Models that can be checked and replayed by name, but are not listed, by module: a part of a compositional check, a
 # part of the standard suite, and a model without a default scope.

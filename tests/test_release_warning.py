@@ -62,8 +62,11 @@ def test_pytest_prints_the_warning(pytester):
     assert f"Warning: {WARNING}" in result.stdout.str()
 
 
-def test_a_refinement_check_warns(capsys):
-    assert main(["refine", "failover", "--release", "3.9.6", "--servers", "2", "--crashes", "0"]) == 0
+def test_a_refinement_check_warns(capsys, tmp_path):
+    path = tmp_path / "result.json"
+    bounds = ["--release", "3.9.6", "--servers", "2", "--crashes", "0"]
+    assert main(["refine", "failover", *bounds, f"--json={path}"]) == 0
+    assert "3.9.6 violates a guarantee" in path.read_text()
     assert GENERAL_WARNING in capsys.readouterr().out
 
 

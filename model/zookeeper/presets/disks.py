@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import UsageError, choose, narrate, option, override_default, require
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.model import DISKS
+from zabcheck.model import DISKS, UNREACHABLE
 from zabcheck.model.formatting import format_count, format_log
 from zabcheck.model.zookeeper import directories
 from zabcheck.model.zookeeper import model as zookeeper
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import ViolationContext
 
 AHEAD, LAGGING, COMPLETE = 1, 2, 3
-UNREACHABLE = "this run starts from generated data directories, which may be unreachable"
 # The options whose defaults the generated directories depend on.
 _CONSTANT_OPTIONS = (
     *("servers", "observers", "reconfigurations", "history", "counter"),

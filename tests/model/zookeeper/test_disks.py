@@ -106,3 +106,11 @@ def test_the_suite_generates_no_disks_for_a_real_release(release, count):
 @pytest.mark.slow
 def test_walks_find_a_fault():
     assert main(["simulate", "disks", "--variant", "no-trunc", "--walks", "200", "--workers", "1"]) == 1
+
+
+@pytest.mark.slow
+@needs_core
+def test_the_validation_of_an_exported_counterexample_keeps_the_caveat(tmp_path):
+    path = tmp_path / "trace.jsonl"
+    assert main(["check", "disks", "--commits", "1", "--variant", "no-trunc", f"--export={path}"]) == 1
+    assert UNREACHABLE in zabcheck.validate(path).remarks

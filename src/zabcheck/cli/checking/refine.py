@@ -91,7 +91,7 @@ def run(arguments: Sequence[str]) -> int:
         warnings += tuple(map(str, warn_of_release(query.varied_scope)))
     bounds = Field("Bounds", format_flags(list_main_bounds(query.varied_scope)))
     writer.write_and_show(
-        serialize_refinement(result),
+        serialize_refinement(result) | {"warnings": list(warnings)},
         lambda console: print_refinement(console, result),
         page=lambda: build_refinement_page(result),
         brief=replace(
