@@ -18,6 +18,10 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 METHOD_DESCRIPTIONS = {"reconfig": "reconfig", "restart": "rolling restart"}
+DISJOINT_QUORUM_BUGS = {
+    "reconfig-forgotten": "a restarted server can forget the change",
+    "reconfig-old-quorum-epoch": "failed elections can lose a write",
+}
 JOINER_BUGS = {
     "reconfig-joiner-ahead": "the leader's failure can still leave no leader",
     "reconfig-stalls-election": "so can restarts of the voters",
@@ -82,9 +86,9 @@ class QuorumChange:
     @property
     def known_bugs(self) -> list[str]:
         """The names of the ZooKeeper bugs to which these two quorum systems expose the change."""
-        is_forgettable = self.method == "reconfig" and self.joint.disjoint
+        has_disjoint_quorums = self.method == "reconfig" and self.joint.disjoint
         exposed = {
-            "reconfig-forgotten": is_forgettable,
+            **dict.fromkeys(DISJOINT_QUORUM_BUGS, has_disjoint_quorums),
             "reconfig-leader-removed": self.unsafe_leaders,
             **dict.fromkeys(JOINER_BUGS, self.may_need_joiner),
             **dict.fromkeys(PROMOTION_BUGS, self.may_need_observer),
@@ -143,9 +147,8 @@ def _describe_disjoint_quorums(change: QuorumChange) -> Iterator[Field]:
     old, new = map(_format_servers, change.joint.disjoint)
     yield Field("Cause", f"an old quorum ({old}) and a new quorum ({new}) are disjoint")
     if change.method == "reconfig":
-        yield Field(
-            "Known bug", "a restarted server can forget the change; see `zabcheck bugs reconfig-forgotten`"
-        )
+        for name, risk in DISJOINT_QUORUM_BUGS.items():
+            yield Field("Known bug", f"{risk}; see `zabcheck bugs {name}`")
     yield Field("Action", "add or remove one voter at a time")
 
 

@@ -77,6 +77,7 @@ def test_compares_all_releases(zabcheck, golden_output) -> None:
         "overwritten-snapshot",
         "ZOOKEEPER-2846",
         "reconfig-forgotten",
+        "reconfig-old-quorum-epoch",
         "reconfig-activated-early",
         "reconfig-not-activated",
         "reconfig-stalls-writes",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import CRASH, ONE_RECONFIG, Bug, Feature, Harm
+from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, ONE_RECONFIG, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES
 
 ONE_PROMOTION = ONE_RECONFIG | {"change": "role", "observers": 1, "start": "serving", "epochs": 3}
@@ -56,6 +56,24 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "replace", "crashes": 2, "epochs": 3},
         caught_by=("QuorumsIntersect",),
         source="QuorumPeerMain.runFromConfig, QuorumPeer.setQuorumVerifier",
+        reproduced_on=(*TESTED_RELEASES, "3.8.0"),
+    ),
+    Bug(
+        name="reconfig-old-quorum-epoch",
+        title="the old members alone choose a new epoch",
+        affects="since 3.5.0",
+        harm=Harm.WRITE_LOST,
+        faults=(CRASH, CRASH, DISCONNECT, DISCONNECT),
+        precondition="a reconfig that replaces a voter",
+        feature=Feature.RECONFIG,
+        trigger="The leader fails as it commits a reconfig. The old members begin an epoch that the new members do "
+        "not learn of, and one of them later wins an election without the new members' writes.",
+        sentence="Discovery needs only a quorum of the committed configuration, even while a reconfig is pending.",
+        switches={"discovers_with_both_quorums": False},
+        needs=ONE_RECONFIG
+        | {"change": "replace", "discovery": "fine", "start": "serving", "crashes": 2, "epochs": 3},
+        caught_by=("Leadership2",),
+        source="Leader.getEpochToPropose, Leader.waitForEpochAck",
         reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),
     Bug(

@@ -82,7 +82,7 @@ REVISIONS = {
         features=("has_delivery_goals", "observes_discarding"),
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
-    6: Revision(features=("checks_whole_history",)),
+    6: Revision(features=("checks_whole_history",), former_switches={"discovers_with_both_quorums": False}),
 }
 LATEST_REVISION = max(REVISIONS)
 FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}

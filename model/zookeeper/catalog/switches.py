@@ -251,6 +251,11 @@ class Switches:
     # With --snapshots, a shutdown waits for the periodic snapshot before it applies logged transactions to the tree.
     awaits_snapshot: bool = True
 
+    # Discovery during a reconfig
+
+    # A new epoch must also be accepted by a quorum of a pending configuration. Releases ask only the committed one.
+    discovers_with_both_quorums: bool = True
+
 
 def format_switch_value(value: Any) -> str:
     """Format a switch value as it appears on the command line, such as ``yes`` or ``stopped-after``."""

@@ -157,7 +157,10 @@ def is_epoch_decided(me: Server) -> bool:
 
 
 def is_discovery_quorum(me: Server, sids: frozenset[int]) -> bool:
-    """Return whether ``sids`` contains the leader and a quorum of the committed configuration."""
+    """Return whether ``sids`` contains the leader and enough voters to choose or to accept an epoch."""
+    if me.scope.switches.discovers_with_both_quorums:
+        # The previous leader may have committed the pending configuration, whose quorums can then choose epochs too.
+        return me.sid in sids and me.is_quorum(sids)
     return me.sid in sids and me.configuration.quorums.contains_quorum(sids)
 
 

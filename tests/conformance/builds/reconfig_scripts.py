@@ -41,6 +41,36 @@ def restart_twice_before_commit(run):
 
 
 @schedule(
+    *("reconfig-old-quorum-epoch", "two-attempts", "lost-write", "P1s"),
+    change="replace",
+    crashes=2,
+    timeouts=2,
+)
+def begin_epochs_without_joiner(run):
+    """The replaced server begins two epochs without the joiner, which then helps to commit a write."""
+    elect(run, 3, 1, 2)
+    run.take("adopt_configuration(4, 3)", "join(4, 3)")
+    run.drain()
+    run.take("leader_process_reconfig(3, replace 2 by 4)")
+    run.drain(hold=["learner_process_commit", "adopt_configuration"])
+    run.take("crash(3)")
+    run.drain()
+    for attempt in range(2):
+        run.take("elect(2, (1, 2, 4))", "connect(1, 2)", "connect(4, 2)")
+        if attempt == 0:
+            run.start_trigger()
+        run.drain(hold=["leader_process_followerinfo(2, 4)"])
+        run.take("learner_time_out(4, 2)")
+        run.until("leader_lose_quorum(2)")
+        run.drain()
+    run.take("restart(3)", "adopt_configuration(4, 3)")
+    elect(run, 4, 3)
+    run.take("leader_process_request(4)")
+    run.drain()
+    run.take("crash(4)")
+
+
+@schedule(
     "reconfig-leader-removed", "crash-at-commit", "removed-leader", "ChangeEnds", servers=2, change="remove"
 )
 def crash_after_removing_itself(run):

@@ -161,6 +161,7 @@ CAUGHT = [
     ),
     Caught("ZOOKEEPER-2172", "ConfigurationCurrent", {}, 28, 13412),
     Caught("ZOOKEEPER-3829", "ChangeEnds", {}, 22, 1991),
+    Caught("reconfig-old-quorum-epoch", "Leadership2", {}, 22, 3410323, long=True),
     Caught("reconfig-forgotten", "QuorumsIntersect", {}, 15, 196811, long=True),
     Caught("reconfig-activated-early", "ConfigurationCommitted", {}, 13, 1124),
     Caught("reconfig-not-activated", "ConfigurationCurrent", {}, 23, 22815, long=True),
