@@ -40,6 +40,8 @@ class Features:
     observes_discarding: bool = False
     # The guarantees and the ordering properties cover every epoch and delivery of a run, and not only the latest.
     checks_whole_history: bool = False
+    # With `takes_joiners_round`, an observer does not count a vote for a non-voter as equal to its own null vote.
+    ignored_votes_match_none: bool = False
 
 
 @dataclass(frozen=True)
@@ -82,7 +84,10 @@ REVISIONS = {
         features=("has_delivery_goals", "observes_discarding"),
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
-    6: Revision(features=("checks_whole_history",), former_switches={"discovers_with_both_quorums": False}),
+    6: Revision(
+        features=("checks_whole_history", "ignored_votes_match_none"),
+        former_switches={"discovers_with_both_quorums": False},
+    ),
 }
 LATEST_REVISION = max(REVISIONS)
 FIRST_REVISION_BY_FEATURE = {name: number for number, row in REVISIONS.items() for name in row.features}

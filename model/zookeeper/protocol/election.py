@@ -79,6 +79,8 @@ def start_round(me: Server, out: Outbox) -> None:
 
 # An observer's vote, which every other vote beats.
 NULL_VOTE = Vote(0, ZERO_ZXID, -1)
+# Replaces a vote of which only the round counts. It neither beats nor equals any server's own, even an observer's.
+IGNORED_VOTE = Vote(-1, ZERO_ZXID, -1)
 
 
 def make_initial_vote(me: Server) -> Vote:
@@ -166,7 +168,8 @@ def count_vote(me: Server, sender: int, notification: Notification, out: Outbox)
         # A joiner ignores earlier rounds, so it can support a voter only after that voter has taken its round.
         is_ahead = notification.role is Role.LOOKING and notification.round > me.round
         if is_ahead and me.scope.switches.takes_joiners_round:
-            on_looking_notification(me, sender, replace(notification, vote=NULL_VOTE), out)
+            ignored = IGNORED_VOTE if me.scope.features.ignored_votes_match_none else NULL_VOTE
+            on_looking_notification(me, sender, replace(notification, vote=ignored), out)
     elif notification.role is Role.LOOKING:
         on_looking_notification(me, sender, notification, out)
     elif notification.role in (Role.FOLLOWING, Role.LEADING):

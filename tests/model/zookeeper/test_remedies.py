@@ -209,3 +209,20 @@ def test_a_snap_in_place_of_trunc_can_be_followed_by_a_proposal_that_is_still_on
     options = Options(properties=("ProposalConsistent",), limits=Limits(depth=18))
     result = check(shipped("failover"), bounds, options)
     assert (result.counterexample, result.depth) == (None, 18)
+
+
+def run_vote_for_removed_server(revision):
+    """During a rolling restart, the only remaining voter sends observer 3 a vote for the removed one."""
+    bounds = {"servers": 2, "observers": 1, "history": 0, "election": "fine", "revision": revision}
+    run = Run(reconfigurations=1, change="remove", change_by="restart", **bounds, **COARSE)
+    run.take("edit_server_list(remove 2)", "restart_with_list(3)", "process_notification(1, 2)")
+    run.take("finalize_election(1)", "learner_find_no_leader(1, 2)", "process_notification(2, 1)")
+    run.take("restart(3)", "process_notification(1, 2)", "process_notification(1, 3)")
+    run.take("process_notification(3, 1)")
+    return run
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("revision", "has_quorum"), [(5, True), (6, False)])
+def test_an_observer_does_not_count_a_vote_for_a_removed_server(revision, has_quorum):
+    assert run_vote_for_removed_server(revision).get_server(3).finalizing == has_quorum
