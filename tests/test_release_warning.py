@@ -35,6 +35,20 @@ def test_the_warning_is_also_listed_as_not_covered(model, options, start):
     assert [caveat.label for caveat in result.caveats if caveat.text == warning] == ["Warning"]
 
 
+@pytest.mark.parametrize("model", ["zookeeper", "failover"])
+def test_a_gate_that_passes_random_walks_warns(model, tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    Path("zabcheck.toml").write_text(
+        f'[[simulate]]\nmodel = "{model}"\nrelease = "3.9.6"\nservers = 2\nwalks = 3\n'
+        'property = "CommittedSurvives"\n'
+    )
+    assert main(["gate", "--github", "--json", "result.json"]) == 0
+    lines = "".join(capsys.readouterr()).splitlines()
+    assert any(line.startswith("::warning") and WARNING in line for line in lines)
+    (result,) = json.loads(Path("result.json").read_text())["cells"]
+    assert result["not_covered"][0].startswith(WARNING)
+
+
 def test_the_proposed_fixes_have_no_such_warning():
     result = zabcheck.check("fle", {"servers": 2})
     assert (result.subject, result.warnings) == ("ZooKeeper with the proposed fixes and --servers 2", ())

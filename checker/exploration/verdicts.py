@@ -83,9 +83,11 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         model_remarks = tuple(
             r for r in model_remarks if getattr(r, "kind", None) is not RemarkKind.NOT_COVERED
         )
-    on_pass = (
-        problem.model.remark_on_pass(problem.scope, problem.options.properties) if verdict == "holds" else ()
-    )
+    on_pass: tuple[str | Remark | Suggestion, ...] = ()
+    if verdict == "holds" or is_sample:
+        on_pass = problem.model.remark_on_pass(problem.scope, problem.options.properties)
+    if is_sample:  # a gate passes such walks, but the other remarks describe an exhaustive search
+        on_pass = tuple(r for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.KNOWN_VIOLATION)
     if verdict == "holds" and problem.assumes_symmetry:
         on_pass = (*on_pass, Remark(RemarkKind.ASSUMPTION, f"the check assumes that {SYMMETRIC}", SYMMETRIC))
     properties = _build_property_results(problem, stats, vacuity_reasons, is_sample=is_sample)
