@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker import KnownBug
 from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
+from zabcheck.model.properties import REVIVAL_GAP, STATEMENT_BY_GUARANTEE
 from zabcheck.model.zookeeper.bounds import describe_bounds
 from zabcheck.model.zookeeper.bug_signatures import BUGS_WITH_SIGNATURE, find_signatures
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, HARMS, MUTANTS, WIDER_BOUNDS, Harm
@@ -74,8 +74,8 @@ def qualify_pass(scope: Scope, selected: tuple[str, ...]) -> Iterator[Remark]:
     yield Remark(RemarkKind.BOUNDS, describe_bounds(scope))
     if scope.snapshots and not scope.takes_periodic_snapshots:
         yield Remark(RemarkKind.NOT_COVERED, "periodic snapshots, because --snapshots needs --storage fine")
-    if not scope.features.checks_whole_history:
-        gap = f"a discarded proposal that returns in a later epoch, which revision {scope.revision} can miss"
+    if not scope.checks_whole_history:
+        gap = REVIVAL_GAP.format(revision=scope.revision)
         yield Remark(RemarkKind.NOT_COVERED, f"the check does not cover {gap}", gap, ("P2",))
     guarantees = () if scope.release == FIXED else tuple(STATEMENT_BY_GUARANTEE)
     yield from list_missed_bugs(scope, selected or guarantees)

@@ -424,8 +424,8 @@ def boot(scope: Scope, disks: Mapping[int, Disk]) -> State:
             late=dict.fromkeys(sids, False),
             at_crash=CrashRecord(SetOf(frozenset()), SetOf(frozenset())) if scope.records_crashes else None,
             votes=VoteHistory(CastVotes()) if scope.records_votes else None,
-            deliveries=Deliveries((log.txns,)) if scope.features.checks_whole_history else None,
-            epoch_history=NO_EXCEPTIONS if scope.features.checks_whole_history else None,
+            deliveries=Deliveries((log.txns,)) if scope.checks_whole_history else None,
+            epoch_history=NO_EXCEPTIONS if scope.checks_whole_history else None,
         ),
         changes=Changes(first, SetOf(frozenset({first}))) if scope.reconfigurations else None,
     )

@@ -175,6 +175,11 @@ class Scope:
         """The corrections that this revision of the model has."""
         return collect_features(self.revision)
 
+    @property
+    def checks_whole_history(self) -> bool:
+        """Whether the guarantees and the ordering properties cover all earlier epochs and deliveries."""
+        return self.features.checks_whole_history
+
     @cached_property
     def quorums(self) -> QuorumVerifier:
         """The initial quorum system."""

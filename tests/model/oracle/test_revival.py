@@ -1,18 +1,24 @@
 """With the election rule `vote-by-zxid`, an epoch commits a proposal that an earlier epoch has discarded."""
 
 import shutil
+from dataclasses import replace
 
 import pytest
 
 from tests.checker.agreement import needs_core
 from tests.model.oracle.runs import compare_states
-from tests.model.zookeeper.test_remedies import COARSE, Run
+from tests.model.zookeeper.test_remedies import COARSE, Run, run_vote_for_removed_server
 from tests.traces.oracle.agreement import get_verdicts
 from tests.traces.scripted_logs import ONE, serve
-from zabcheck import check, validate
+from zabcheck import Options, check, validate
+from zabcheck.checker.counterexample.builder import build_trace
+from zabcheck.checker.exploration.query import Query
 from zabcheck.cli.main import main
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.zookeeper import model
+from zabcheck.traces import jsonl
+from zabcheck.traces.step_matching.recorder import export_run
 
 pytestmark = pytest.mark.slow
 
@@ -93,6 +99,29 @@ def test_validate_reports_it_in_exported_traces(tmp_path):
     query = ["check", "failover", "--variant", "vote-by-zxid", "--property", "UncommittedDiscarded"]
     assert main([*query, *(f"--export={path}" for path in paths)]) == 1
     assert [get_verdicts(validate(path))["P2"] for path in paths] == ["violated"] * 2
+
+
+def validate_export(run, length, variants, folder):
+    trace = build_trace(run.stepper.evaluator, run.states[: length + 1], run.path[:length])
+    scope = replace(run.get_server(1).scope, changed=())
+    with (folder / "trace.jsonl").open("wb") as stream:
+        jsonl.write(export_run(Query(model, scope, variants, Options()), trace), stream)
+    return validate(folder / "trace.jsonl")
+
+
+@pytest.mark.parametrize(("is_revived", "verdict"), [(True, "violated"), (False, "holds")])
+def test_validate_decides_it_in_a_trace_of_revision_5(is_revived, verdict, tmp_path):
+    run = run_revival(1, revision=5)
+    length = len(run.path) if is_revived else len(run.path) // 2
+    outcome = validate_export(run, length, ("vote-by-zxid",), tmp_path)
+    assert (get_verdicts(outcome)["P2"], outcome.not_covered) == (verdict, ())
+
+
+def test_validate_names_the_gap_if_revision_6_lacks_the_run(tmp_path):
+    run = run_vote_for_removed_server(revision=5)
+    outcome = validate_export(run, len(run.path), (), tmp_path)
+    assert outcome.verdict == "conforms"
+    assert ["returns in a later epoch" in gap for gap in outcome.not_covered] == [True]
 
 
 @needs_core
