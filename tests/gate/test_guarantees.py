@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from xml.etree import ElementTree as ET
@@ -15,12 +16,17 @@ from tests.traces.rules.test_logged_digests import ONE, mismatch
 from zabcheck.cli.main import main
 from zabcheck.gate.expectation import parse_expectation
 from zabcheck.testing.recording_fixture import RecordingFixture
-from zabcheck.traces.results.outcome import Outcome
-from zabcheck.traces.results.status import Status
+from zabcheck.traces.results.status import Problem, ProblemKind
+from zabcheck.traces.rule_engine import build_unfinished_outcome
 
 ROOT = Path(__file__).parents[2]
 BOTH = "(unchecked: CommittedSurvives, UncommittedDiscarded)"
 OPEN = "not decidable"
+KIND_BY_STATUS = {
+    "inconclusive": ProblemKind.UNANSWERED_PROBES,
+    "outage": ProblemKind.NO_LEADER,
+    "data loss": ProblemKind.ONLY_COPY,
+}
 
 
 @pytest.fixture
@@ -89,21 +95,28 @@ def test_failover_with_logs_and_disks_holds(capsys):
     ],
 )
 def test_only_holds_requires_the_guarantees(status, properties, unchecked, statuses):
-    outcome = SimpleNamespace(status=Status(status), verdict="conforms", problems=())
-    outcome.safety = Outcome.safety.fget(outcome)
-    outcome.properties = [
-        SimpleNamespace(property=SimpleNamespace(name=n), verdict=v) for n, v in properties.items()
-    ]
+    kind = KIND_BY_STATUS.get(status)
+    outcome = replace(
+        build_unfinished_outcome(""),
+        verdict="conforms",
+        inconclusive_reason=None,
+        problems=(Problem(kind),) if kind else (),
+        properties=[
+            SimpleNamespace(property=SimpleNamespace(name=n), verdict=v) for n, v in properties.items()
+        ],
+    )
+    assert outcome.status == status
     result = {
         "status": status,
         "safety": outcome.safety,
+        "verdict": outcome.verdict,
         "headline": "",
         "reason": "",
         "properties": properties,
     }
     expectations = (parse_expectation("validate", form) for form in ("holds", "healthy", "conforms"))
     assert tuple(each.evaluate(result)[0] for each in expectations) == statuses
-    assert [each.property.name for each in Outcome.open_guarantees.fget(outcome)] == unchecked
+    assert [each.property.name for each in outcome.open_guarantees] == unchecked
 
 
 @pytest.mark.slow

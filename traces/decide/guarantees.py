@@ -16,7 +16,8 @@ from zabcheck.traces.results.guarantees import (
     UncheckedGuarantee,
     UncheckedReason,
 )
-from zabcheck.traces.results.status import POSSIBLE_LOSSES, SAFETY_DOUBTS, Problem, ProblemKind, Status
+from zabcheck.traces.results.outcome import collect_effects
+from zabcheck.traces.results.status import Problem, ProblemKind, Suspicion
 from zabcheck.traces.rules.disks.disk_consistency import SAME_ZXID, TOTAL_ORDER
 from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY, ONE_LEADER_PER_EPOCH
 
@@ -28,13 +29,6 @@ if TYPE_CHECKING:
 
 # A violation of one of these may have lost a commit, even if no comparison shows that.
 IMPLY_LOSS = (ACK_DURABILITY, ONE_LEADER_PER_EPOCH, SAME_ZXID, TOTAL_ORDER)
-# A suspected loss leaves no witness of its own change. These doubts can concern a change that has one.
-_UNPLACED_DOUBTS = {*SAFETY_DOUBTS}.difference(POSSIBLE_LOSSES) | {
-    ProblemKind.BEHIND_ARCHIVE,
-    ProblemKind.TREE_REPLACED,
-    ProblemKind.RESTORED_IN_MEMORY,
-    ProblemKind.HISTORY_GAP,
-}
 _VERDICT_ORDER = ("violated", "holds", "undecided")
 
 
@@ -95,14 +89,9 @@ def _may_be_violated(name: str, outcome: Outcome) -> bool:
     After a wrong DIFF, TRUNC or SNAP, a learner's history need not be the one that its epoch implies.
     """
     properties = (*GUARANTEES, *IMPLY_LOSS) if name == FIRST_GUARANTEE else GUARANTEES
-    return (
-        outcome.status in (Status.DATA_LOSS, Status.DIVERGED)
-        or bool(outcome.replicas and outcome.replicas.unfinished)
-        or any(each.kind in _UNPLACED_DOUBTS for each in outcome.problems)
-        or any(
-            each.property in properties or each.kind is FindingKind.WRONG_SYNC_DECISION
-            for each in outcome.findings
-        )
+    return any(Suspicion.ANY_CHANGE in effect.suspicion for effect in collect_effects(outcome)) or any(
+        each.property in properties or each.kind is FindingKind.WRONG_SYNC_DECISION
+        for each in outcome.findings
     )
 
 

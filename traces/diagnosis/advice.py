@@ -18,13 +18,7 @@ from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import DoubtKind
-from zabcheck.traces.results.status import (
-    POSSIBLE_LOSSES,
-    RECOVERY_PROBLEM_KINDS,
-    Problem,
-    ProblemKind,
-    Status,
-)
+from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, ProblemKind, Status
 
 if TYPE_CHECKING:
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
@@ -362,6 +356,4 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
 def _is_at_risk(outcome: Outcome) -> bool:
     """Return whether some server may have commits that the last leader lacks."""
     replicas = outcome.replicas.replicas if outcome.replicas else ()
-    return any(each.has_discarded_tail for each in replicas) or any(
-        problem.kind in POSSIBLE_LOSSES for problem in outcome.problems
-    )
+    return outcome.has_possible_loss or any(each.has_discarded_tail for each in replicas)

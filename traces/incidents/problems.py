@@ -16,6 +16,7 @@ from zabcheck.traces.incidents.only_copy import (
     find_empty_quorum,
     find_only_copy_on_disk,
 )
+from zabcheck.traces.results.incident import UnknownStateReason
 from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ def list_incident_problems(
         empty := find_empty_quorum(disks, members) or find_detached_quorum(disks, members)
     ):
         # A wiped quorum can reuse the epoch. Without logs, that looks like directories copied before any write.
-        yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sorted(empty)))
+        yield Problem(ProblemKind.DETACHED_QUORUM, tuple(sorted(empty)))
     if unlogged := find_epoch_without_logs(disks, histories, members):
         yield Problem(ProblemKind.EPOCH_WITHOUT_LOGS, unlogged)
     if incident is None:
@@ -86,6 +87,11 @@ def list_incident_problems(
     elif incident.unaccounted:
         sids = (item.server for item in incident.unaccounted if item.server != incident.anonymous)
         yield Problem(ProblemKind.UNACCOUNTED_SERVER, tuple(sids))
+    rival_reasons = UnknownStateReason.OTHER_LEADER, UnknownStateReason.EARLIER_STANDALONE
+    if rivals := [each.server for each in incident.unaccounted if each.reason in rival_reasons]:
+        yield Problem(
+            ProblemKind.POSSIBLE_SPLIT_BRAIN, tuple(sid for sid in rivals if sid != incident.anonymous)
+        )
 
 
 def list_probe_problems(

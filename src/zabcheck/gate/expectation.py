@@ -147,7 +147,7 @@ class Expectation:
         if result["safety"] == "unsafe" or (requires_health and status == "outage"):
             return "failed", description
         if result["safety"] == "undecided" or (requires_health and status == "inconclusive"):
-            return "undecided", (status != "healthy" and result["reason"]) or result["headline"]
+            return "undecided", _describe_open_question(result)
         if self._requires_guarantees and any(
             result["properties"].get(name) != "holds" for name in STATEMENT_BY_GUARANTEE
         ):
@@ -173,6 +173,15 @@ class Expectation:
     @property
     def _expects_violation(self) -> bool:
         return self.form in ("violated by PROPERTY", "violates PROPERTY")
+
+
+def _describe_open_question(result: dict[str, Any]) -> str:
+    """Return why a recording neither passes nor fails."""
+    if result["verdict"] == "inconclusive":
+        return str(result["reason"])
+    if result["status"] == "outage":  # whose headline omits what is only suspected
+        return f"{result['headline']}; a loss, divergence or split brain is not ruled out"
+    return str(result["headline"])
 
 
 def _format_subject(names: list[str]) -> str:

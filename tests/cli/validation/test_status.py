@@ -19,7 +19,7 @@ from zabcheck.reports.diagram.page import PAGE_STYLE
 from zabcheck.reports.text.status import CLAUSES_BY_KIND
 from zabcheck.testing.recording_fixture import RecordingFixture
 from zabcheck.traces.ingest.recording import open_recording
-from zabcheck.traces.results.status import STATUS_BY_PROBLEM_KIND, Problem, ProblemKind, Status
+from zabcheck.traces.results.status import EFFECT_BY_PROBLEM_KIND, Problem, ProblemKind, Status
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -93,10 +93,12 @@ def test_the_cases_cover_every_status():
 
 def test_every_problem_has_a_clause_and_rules_out_healthy():
     healthy = validate(write_recording("healthy"))
-    assert CLAUSES_BY_KIND.keys() == STATUS_BY_PROBLEM_KIND.keys() == set(ProblemKind)
+    assert CLAUSES_BY_KIND.keys() == EFFECT_BY_PROBLEM_KIND.keys() == set(ProblemKind)
     for kind in ProblemKind:
         assert (
-            healthy.add_problems(Problem(kind)).status is STATUS_BY_PROBLEM_KIND[kind] is not Status.HEALTHY
+            healthy.add_problems(Problem(kind)).status
+            is EFFECT_BY_PROBLEM_KIND[kind].status
+            is not Status.HEALTHY
         )
 
 

@@ -449,7 +449,7 @@ def test_stalled_election_is_not_a_shutdown(seconds: int, status: Status, tmp_pa
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("empty", "expected"), [((3,), []), ((2, 3), [(ProblemKind.UNACCOUNTED_SERVER, (2, 3))])]
+    ("empty", "expected"), [((3,), []), ((2, 3), [(ProblemKind.DETACHED_QUORUM, (2, 3))])]
 )
 def test_quorum_of_empty_data_directories_is_not_healthy(
     empty: tuple[int, ...], expected: list[object], tmp_path: Path
