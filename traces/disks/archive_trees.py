@@ -38,6 +38,8 @@ def is_tree_continued(
         trees = compare_replicas(
             {newest.server: newest.files} | {-1 - each.server: each.files for each in earlier}
         )
+        if trees.unfinished:
+            return None
         compared = {each.server for each in trees.replicas}
         if newest.server in compared and len(compared) > 1:
             return _judge_differences(trees, newest.server)
