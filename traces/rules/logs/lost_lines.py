@@ -14,13 +14,12 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from enum import Enum, auto
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
     Activated,
     Applied,
-    Ballot,
     Base,
     ElectionBegan,
     FirstProposal,
@@ -45,7 +44,10 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.results.details.kinds import FindingDetail
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
@@ -63,6 +65,19 @@ class Support(Enum):
 
 def _absent(*, is_implied: bool) -> Support:
     return Support.IMPLIED if is_implied else Support.UNCONFIRMED
+
+
+def _weigh_order(finding: Finding) -> Support:
+    """Return the support for a finding that rests on the order of its first and last line.
+
+    Within one log, only the timestamps prove that order, and that one line is not a repeat of the other.
+    """
+    first, last = finding.events[0], finding.events[-1]
+    is_later = (last.wall or 0) > (first.wall or 0)
+    if first.track != last.track or is_later:
+        return Support.PROVED
+    is_simultaneous = last.wall is not None and last.wall == first.wall
+    return _absent(is_implied=is_simultaneous)
 
 
 class LostLineRule(Rule):
@@ -173,96 +188,136 @@ class LostLineRule(Rule):
 
     def _weigh(self, finding: Finding) -> Support:
         """Return the support for a finding in text logs. The kinds without a case rest on present lines alone."""
-        first, last = finding.events[0], finding.events[-1]
-        match finding.detail:
-            case details.UnexpectedVote() | details.WrongFirstVote() if isinstance(last, Notified):
-                return self._weigh_own_vote(finding, last)
-            case details.UnsupportedDecision():
-                return _absent(is_implied=(last.server, last.seq) in self._established_roles)
-            case details.UnsentVote(sender, vote) if isinstance(last, (Notified, Ballot)):
-                others = self._deliveries[vote] - {(sender, last.server)}
-                is_initial = vote.leader == sender and (sender, vote.zxid) in self._election_starts
-                return _absent(is_implied=is_initial or bool(others))
-            case details.RoleContradictsLeader(sender) if isinstance(last, Notified):
-                # The absent line is a vote of the next round, which shows that this one is stale.
-                return Support.IMPLIED if sender in self._senders_by_round[last.round + 1] else Support.PROVED
-            case details.SyncDiffersFromVote(leader, zxid, vote_zxid) if isinstance(first, Notified):
-                # The absent lines are those of a later election, or of the activation.
-                is_implied = (leader, zxid) in self._candidates or get_epoch(zxid) > first.epoch
-                return _absent(is_implied=is_implied) if is_implied or zxid > vote_zxid else Support.PROVED
-            case details.VoteDiffersFromDisk() | details.TruncIgnored():
-                # Both assume that no election or restart lies between their two lines.
-                is_near = abs(self._align(last) - self._align(first)) <= SYNC_SECONDS
-                signs = (is_near, (last.server, last.seq) in self._confirmed_steps)
-                # A restart takes longer and logs no NEWLEADER, but its election also has round 1.
-                is_proved = any(signs) if isinstance(last, Loaded) else all(signs)
-                return Support.PROVED if is_proved else Support.UNCONFIRMED
-            case details.UnconnectedSupporters(unconnected=learners):
-                kinds = (SyncInputs, SyncReceived)
-                return _absent(
-                    is_implied=all(any(self._count_near(k, sid, last) for k in kinds) for sid in learners)
-                )
-            case details.TooFewNewleaders(sid, needed, logged):
-                return _absent(is_implied=logged + len(self._unlogged_newleaders[sid]) >= needed)
-            case details.AckedEpochLost(sid, _, needed, logged):
-                if logged + sum(seq > last.seq for seq in self._unlogged_newleaders[sid]) >= needed:
-                    return Support.IMPLIED
-                is_aligned = first.server in self.context.gaps.clock_offsets.get(sid, ())
-                is_later = is_aligned and self._align(last) > self._align(first) + SYNC_SECONDS
-                return Support.PROVED if is_later else Support.UNCONFIRMED
-            case RecordOfUnactivatedEpoch(epoch=epoch):
-                return _absent(is_implied=epoch in self._served_epochs)
-            case details.WrongSyncDecision(learner=learner):
-                # The absent line has the inputs of a later connection.
-                if abs(self._align(last) - self._align(first)) > SYNC_SECONDS:
-                    return _absent(is_implied=self._count_near(LearnerCame, learner, last) > 0)
-                is_only = all(self._count_near(kind, learner, last) == 1 for kind in (SyncInputs, SyncSent))
-                return Support.PROVED if is_only else Support.UNCONFIRMED
-            case details.UnmatchedSync(learner):
-                if self._has_step_for_each_sync(SyncInputs, learner):
-                    return Support.PROVED
-                return _absent(is_implied=self._has_step_for_each_sync(LearnerCame, learner))
-            case details.UnknownLearnerZxid(_, learner, zxid):
-                if (learner, zxid) in self._candidates:
-                    return Support.IMPLIED
-                return (
-                    Support.PROVED if self._count_near(SyncReceived, learner, last) else Support.UNCONFIRMED
-                )
-            case details.ProposalOutOfOrder(sid, zxid, previous) | details.CommitOutOfOrder(
-                sid, zxid, previous
-            ) if zxid > previous:
-                return _absent(is_implied=all(z in self._applied[sid] for z in range(previous + 1, zxid)))
-            case details.VoteZxidDecreased() | details.CommitWithoutQuorum():
-                return Support.UNCONFIRMED
-            case (
-                details.ProposalOutOfOrder()
-                | details.CommitOutOfOrder()
-                | details.ApplyOutOfOrder()
-                | details.EpochDecreased()
-                | details.EpochActivatedTwice()
-            ) if first.track == last.track and (last.wall or 0) <= (first.wall or 0):
-                # Only the timestamps prove the order of two lines, or that one is not a repeat of the other.
-                return _absent(is_implied=last.wall is not None and last.wall == first.wall)
-        return Support.PROVED
+        weigh = WEIGHERS.get(type(finding.detail))
+        return weigh(self, finding, finding.detail) if weigh else Support.PROVED
 
-    def _weigh_own_vote(self, finding: Finding, vote: Notified) -> Support:
-        """Return the support for an own vote that the logged notifications do not explain.
-
-        The absent line is the notification that the server adopted, or the own vote before this one.
-        """
-        sid, detail = vote.sender, finding.detail
-        deliveries = self._deliveries[VoteValue(vote.leader, vote.zxid, vote.epoch)]
+    def weigh_own_vote(
+        self, finding: Finding, detail: details.UnexpectedVote | details.WrongFirstVote
+    ) -> Support:
+        """The absent line is the notification that the server adopted, or the own vote before this one."""
+        vote = cast("Notified", finding.events[-1])
+        sid, deliveries = vote.sender, self._deliveries[VoteValue(vote.leader, vote.zxid, vote.epoch)]
         if (sid, vote.seq) in self._worse_votes:
             return self._worse_votes[sid, vote.seq]
         if vote.leader == sid:
             is_known = len(deliveries) > 1
-            if isinstance(detail, details.WrongFirstVote) and not is_known:
-                return Support.PROVED
+            # A lost line cannot make a server propose itself with a zxid that it never had.
+            is_impossible = isinstance(detail, details.WrongFirstVote) and not is_known
         else:
             is_known = any(sender != sid for sender, _ in deliveries)
-            if not is_known and vote.leader not in self.members.sids:
-                return Support.PROVED
-        return _absent(is_implied=is_known and len(self._senders_by_round[vote.round]) > 1)
+            is_impossible = not is_known and vote.leader not in self.members.sids
+        if is_impossible:
+            return Support.PROVED
+        has_peer_in_round = len(self._senders_by_round[vote.round]) > 1
+        return _absent(is_implied=is_known and has_peer_in_round)
+
+    def weigh_decision(self, finding: Finding, _: details.UnsupportedDecision) -> Support:
+        """The absent lines are the supporting votes. A role that a quorum then accepted must have had them."""
+        role = finding.events[-1]
+        return _absent(is_implied=(role.server, role.seq) in self._established_roles)
+
+    def weigh_unsent_vote(self, finding: Finding, detail: details.UnsentVote) -> Support:
+        """The absent line is the sender's own copy of the vote."""
+        sender, vote, receiver = detail.sender, detail.vote, finding.events[-1].server
+        is_initial_vote = vote.leader == sender and (sender, vote.zxid) in self._election_starts
+        is_seen_elsewhere = bool(self._deliveries[vote] - {(sender, receiver)})
+        return _absent(is_implied=is_initial_vote or is_seen_elsewhere)
+
+    def weigh_contradicting_role(self, finding: Finding, detail: details.RoleContradictsLeader) -> Support:
+        """The notification contradicts itself, unless its sender's vote of the next round shows that it is stale."""
+        vote = finding.events[-1]
+        is_stale = isinstance(vote, Notified) and detail.sender in self._senders_by_round[vote.round + 1]
+        return Support.IMPLIED if is_stale else Support.PROVED
+
+    def weigh_sync_zxid(self, finding: Finding, detail: details.SyncDiffersFromVote) -> Support:
+        """The absent lines are those of a later election, or of the activation."""
+        vote, zxid = cast("Notified", finding.events[0]), detail.last_processed
+        was_candidate_with_zxid = (detail.leader, zxid) in self._candidates
+        has_begun_later_epoch = get_epoch(zxid) > vote.epoch
+        if was_candidate_with_zxid or has_begun_later_epoch:
+            return Support.IMPLIED
+        # Unlogged steps can only add transactions.
+        has_advanced = zxid > detail.vote_zxid
+        return Support.UNCONFIRMED if has_advanced else Support.PROVED
+
+    def weigh_loaded_zxid(
+        self, finding: Finding, _: details.VoteDiffersFromDisk | details.TruncIgnored
+    ) -> Support:
+        """Both kinds assume that no election or restart lies between their two lines."""
+        last = finding.events[-1]
+        is_near = self._are_near(finding.events[0], last)
+        is_confirmed = (last.server, last.seq) in self._confirmed_steps
+        # A restart takes longer and logs no NEWLEADER, so either sign excludes one before a reload. But its election
+        # also has round 1, so a vote needs both.
+        is_proved = (is_near or is_confirmed) if isinstance(last, Loaded) else (is_near and is_confirmed)
+        return Support.PROVED if is_proved else Support.UNCONFIRMED
+
+    def weigh_supporters(self, finding: Finding, detail: details.UnconnectedSupporters) -> Support:
+        """The absent lines are the learners' connections. A synchronization, in either log, implies one."""
+        activation = finding.events[-1]
+        are_synchronized = all(
+            self._count_near(SyncInputs, sid, activation) or self._count_near(SyncReceived, sid, activation)
+            for sid in detail.unconnected
+        )
+        return _absent(is_implied=are_synchronized)
+
+    def weigh_newleader_count(self, _: Finding, detail: details.TooFewNewleaders) -> Support:
+        """The absent lines are NEWLEADER packets. An acknowledgment or UPTODATE implies one."""
+        received = detail.newleader_count + len(self._unlogged_newleaders[detail.server])
+        return _absent(is_implied=received >= detail.activation_count)
+
+    def weigh_acked_epoch(self, finding: Finding, detail: details.AckedEpochLost) -> Support:
+        """The absent lines are NEWLEADER packets after the vote. They do not matter if it follows the activation."""
+        activation, vote = finding.events[0], finding.events[-1]
+        implied = sum(seq > vote.seq for seq in self._unlogged_newleaders[detail.server])
+        if detail.newleader_count + implied >= detail.activation_count:
+            return Support.IMPLIED
+        are_clocks_aligned = activation.server in self.context.gaps.clock_offsets.get(detail.server, ())
+        is_vote_later = are_clocks_aligned and self._align(vote) > self._align(activation) + SYNC_SECONDS
+        return Support.PROVED if is_vote_later else Support.UNCONFIRMED
+
+    def weigh_unactivated_epoch(self, _: Finding, detail: RecordOfUnactivatedEpoch) -> Support:
+        """The absent line is the activation. A server that serves a proposal of the epoch implies it."""
+        return _absent(is_implied=detail.epoch in self._served_epochs)
+
+    def weigh_sync_decision(self, finding: Finding, detail: details.WrongSyncDecision) -> Support:
+        """The absent line has the inputs of a later connection, to which the decision belongs."""
+        inputs, decision = finding.events[0], finding.events[-1]
+        if not self._are_near(inputs, decision):
+            has_reconnected = self._count_near(LearnerCame, detail.learner, decision) > 0
+            return _absent(is_implied=has_reconnected)
+        is_only_sync = all(
+            self._count_near(kind, detail.learner, decision) == 1 for kind in (SyncInputs, SyncSent)
+        )
+        return Support.PROVED if is_only_sync else Support.UNCONFIRMED
+
+    def weigh_unmatched_sync(self, _: Finding, detail: details.UnmatchedSync) -> Support:
+        """The absent line has a leader's inputs. The learner's connection to that leader implies them."""
+        has_all_inputs = self._has_step_for_each_sync(SyncInputs, detail.learner)
+        if has_all_inputs:
+            return Support.PROVED
+        return _absent(is_implied=self._has_step_for_each_sync(LearnerCame, detail.learner))
+
+    def weigh_learner_zxid(self, finding: Finding, detail: details.UnknownLearnerZxid) -> Support:
+        """The absent line is the start of the learner's election. A vote for it with that zxid implies the line."""
+        if (detail.learner, detail.zxid) in self._candidates:
+            return Support.IMPLIED
+        is_in_learners_log = self._count_near(SyncReceived, detail.learner, finding.events[-1]) > 0
+        return Support.PROVED if is_in_learners_log else Support.UNCONFIRMED
+
+    def weigh_succession(
+        self, finding: Finding, detail: details.ProposalOutOfOrder | details.CommitOutOfOrder
+    ) -> Support:
+        """The absent lines are those of any skipped zxids. A server that applied them all did not skip them."""
+        sid, zxid, previous = detail.server, detail.zxid, detail.previous_zxid
+        if zxid <= previous:
+            return _weigh_order(finding)
+        are_all_applied = all(each in self._applied[sid] for each in range(previous + 1, zxid))
+        return _absent(is_implied=are_all_applied)
+
+    def _are_near(self, first: Base, last: Base) -> bool:
+        """Return whether two events may belong to one synchronization."""
+        return abs(self._align(last) - self._align(first)) <= SYNC_SECONDS
 
     def _has_step_for_each_sync(self, kind: type[Base], learner: int) -> bool:
         """Return whether the leaders logged a step of this kind for each synchronization that a learner received."""
@@ -284,3 +339,29 @@ class LostLineRule(Rule):
         """Return an event's time on the clock of the aligned server with the lowest id."""
         offsets = self.context.gaps.clock_offsets.get(event.server or 0)
         return (event.wall or 0) + (offsets[min(offsets)] if offsets else 0)
+
+
+WEIGHERS: dict[type[FindingDetail], Callable[[LostLineRule, Finding, Any], Support]] = {
+    details.UnexpectedVote: LostLineRule.weigh_own_vote,
+    details.WrongFirstVote: LostLineRule.weigh_own_vote,
+    details.UnsupportedDecision: LostLineRule.weigh_decision,
+    details.UnsentVote: LostLineRule.weigh_unsent_vote,
+    details.RoleContradictsLeader: LostLineRule.weigh_contradicting_role,
+    details.SyncDiffersFromVote: LostLineRule.weigh_sync_zxid,
+    details.VoteDiffersFromDisk: LostLineRule.weigh_loaded_zxid,
+    details.TruncIgnored: LostLineRule.weigh_loaded_zxid,
+    details.UnconnectedSupporters: LostLineRule.weigh_supporters,
+    details.TooFewNewleaders: LostLineRule.weigh_newleader_count,
+    details.AckedEpochLost: LostLineRule.weigh_acked_epoch,
+    RecordOfUnactivatedEpoch: LostLineRule.weigh_unactivated_epoch,
+    details.WrongSyncDecision: LostLineRule.weigh_sync_decision,
+    details.UnmatchedSync: LostLineRule.weigh_unmatched_sync,
+    details.UnknownLearnerZxid: LostLineRule.weigh_learner_zxid,
+    details.ProposalOutOfOrder: LostLineRule.weigh_succession,
+    details.CommitOutOfOrder: LostLineRule.weigh_succession,
+    **dict.fromkeys((details.VoteZxidDecreased, details.CommitWithoutQuorum), lambda *_: Support.UNCONFIRMED),
+    **dict.fromkeys(
+        (details.ApplyOutOfOrder, details.EpochDecreased, details.EpochActivatedTwice),
+        lambda _, finding, __: _weigh_order(finding),
+    ),
+}
