@@ -192,7 +192,7 @@ def test_a_sound_recording_is_undecided_unless_only_its_explanation_stops(record
 @pytest.mark.slow
 def test_a_size_limit_on_a_snapshot_is_no_pass(recordings, tmp_path, monkeypatch):
     folder = shutil.copytree(recordings / "diverged-disks", tmp_path / "r")
-    for snapshot in list(folder.rglob("snapshot.*")):
+    for snapshot in [each for each in folder.rglob("snapshot.*") if len(each.suffixes) == 1]:
         snapshot.with_name(f"{snapshot.name}.gz").write_bytes(gzip.compress(snapshot.read_bytes()))
         snapshot.unlink()
     assert validate(folder).status == "diverged"
