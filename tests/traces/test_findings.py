@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import runpy
 import subprocess
 import sys
 from typing import get_args, get_type_hints
@@ -11,9 +12,11 @@ import pytest
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.messages import Role, Vote
 from zabcheck.traces.event import Alarm, Hex
-from zabcheck.traces.results.details import anomalies, clients, disks, doubts, logs, packets, steps
+from zabcheck.traces.results.details import anomalies, clients, disks, doubts, kinds, logs, packets, steps
+from zabcheck.traces.results.details.evidence import Basis, NeededEvidence
 from zabcheck.traces.results.details.kinds import FindingDetail, FindingKind
 from zabcheck.traces.results.finding import Anomaly, Finding
+from zabcheck.traces.rules.logs.lost_lines import WEIGHERS
 
 ONE_COPY = logs.UnderReplicatedCommit(
     Hex(0x100000003), frozenset({3}), frozenset({1, 2, 3}), (logs.RevokedAck(1, Hex(0x100000002)),)
@@ -303,6 +306,19 @@ def test_each_finding_kind_has_exactly_one_detail_class() -> None:
     assert sorted(detail.kind.name for detail in FindingDetail.__subclasses__()) == sorted(
         FindingKind.__members__
     )
+
+
+def test_a_kind_of_finding_must_declare_its_evidence() -> None:
+    # In a fresh copy of the module, since a class remains among the subclasses even if its definition fails.
+    base = runpy.run_path(kinds.__file__)["FindingDetail"]
+    with pytest.raises(TypeError, match="UnsentVote must declare its evidence"):
+        type(base)("UnsentVote", (base,), {})
+    assert not NeededEvidence._field_defaults
+
+
+def test_exactly_the_weighed_kinds_have_a_weigher() -> None:
+    weighed = {detail for detail in FindingDetail.__subclasses__() if detail.needs.basis is Basis.WEIGHED}
+    assert WEIGHERS.keys() == weighed
 
 
 def test_each_alarm_has_an_anomaly_kind() -> None:

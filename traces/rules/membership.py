@@ -21,6 +21,7 @@ from zabcheck.traces.results.details.doubts import (
     UnknownEpochMembers,
     UnknownReconfiguration,
 )
+from zabcheck.traces.results.details.evidence import ServerList
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.connections import RECONFIG_COMMIT_TYPES
@@ -40,10 +41,6 @@ if TYPE_CHECKING:
 # The properties that count votes or ACKs.
 QUORUM_PROPERTIES = frozenset(
     {VOTE_ORDER, DECISION_SUPPORT, ACTIVATION_SUPPORT, COMMIT_SUPPORT, EPOCH_SUPPORT}
-)
-# Findings that only compare logged votes or supporters with the assumed voters.
-VOTER_FINDINGS = frozenset(
-    {FindingKind.UNEXPECTED_VOTE, FindingKind.UNSUPPORTED_DECISION, FindingKind.ACTIVATION_WITHOUT_QUORUM}
 )
 
 
@@ -143,7 +140,8 @@ class MembershipRule(Rule):
 
     def find_missing(self, finding: Finding) -> Doubt | None:
         """Return the missing configuration, if the finding only compares votes or supporters with the voters."""
-        return self._missing_config if finding.kind in VOTER_FINDINGS and not self._conflict else None
+        needs_voters = finding.detail.needs.server_list is ServerList.VOTER_QUORUM
+        return self._missing_config if needs_voters and not self._conflict else None
 
     def find_doubt(self, finding: Finding) -> Doubt | None:
         """Return a doubt if other quorums than the assumed ones could make the finding legal."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.results.details.evidence import CITED_EVENTS
 from zabcheck.traces.results.details.kinds import (
     FindingDetail,
     FindingText,
@@ -15,6 +16,8 @@ if TYPE_CHECKING:
 
 class ReplyZxidDecreased(FindingDetail, frozen=True):
     """A reply whose header zxid is lower than that of the session's previous reply."""
+
+    needs = CITED_EVENTS
 
     client: str
     zxid: Hex
@@ -30,6 +33,8 @@ class ReplyZxidDecreased(FindingDetail, frozen=True):
 
 class ReplyBehindChange(FindingDetail, frozen=True):
     """A reply that reports a change with a higher zxid than the one in its own header."""
+
+    needs = CITED_EVENTS
 
     client: str
     reply_zxid: Hex
@@ -47,6 +52,8 @@ class ReplyBehindChange(FindingDetail, frozen=True):
 class NodeZxidDecreased(FindingDetail, frozen=True):
     """A znode whose mzxid is lower than the same session saw before."""
 
+    needs = CITED_EVENTS
+
     client: str
     path: str
     mzxid: Hex
@@ -63,6 +70,8 @@ class NodeZxidDecreased(FindingDetail, frozen=True):
 class WriteOutOfOrder(FindingDetail, frozen=True):
     """A write whose zxid is not higher than that of the session's previous write."""
 
+    needs = CITED_EVENTS
+
     client: str
     zxid: Hex
     previous_zxid: Hex
@@ -77,6 +86,8 @@ class WriteOutOfOrder(FindingDetail, frozen=True):
 
 class VersionMismatch(FindingDetail, frozen=True):
     """Two replies that give a znode different version numbers at the same mzxid."""
+
+    needs = CITED_EVENTS
 
     path: str | None
     mzxid: Hex | None
@@ -96,6 +107,8 @@ class VersionMismatch(FindingDetail, frozen=True):
 class ValueMismatch(FindingDetail, frozen=True):
     """A read whose data differs from the write, or from another read, at the same mzxid."""
 
+    needs = CITED_EVENTS
+
     path: str | None
     mzxid: Hex | None
     client: str
@@ -113,6 +126,8 @@ class ValueMismatch(FindingDetail, frozen=True):
 
 class WriteMismatch(FindingDetail, frozen=True):
     """An acknowledged write whose path or data differs from the log record with its zxid."""
+
+    needs = CITED_EVENTS
 
     zxid: Hex
     logged_path: str | None
@@ -132,6 +147,8 @@ class WriteMismatch(FindingDetail, frozen=True):
 
 class WriteNotObserved(FindingDetail, frozen=True):
     """A reply that lacks an earlier write to its znode. Without ``mzxid``, the reply is NoNode."""
+
+    needs = CITED_EVENTS
 
     client: str
     path: str
@@ -155,6 +172,8 @@ class WriteNotObserved(FindingDetail, frozen=True):
 class ReadOfUnrelatedRecord(FindingDetail, frozen=True):
     """A read whose mzxid belongs to a log record that does not write that znode."""
 
+    needs = CITED_EVENTS
+
     client: str
     path: str | None
     mzxid: Hex
@@ -173,6 +192,8 @@ class ReadOfUnrelatedRecord(FindingDetail, frozen=True):
 class DuplicateLockNode(FindingDetail, frozen=True):
     """A session that created a second sequential node with the same name in a lock's queue."""
 
+    needs = CITED_EVENTS
+
     session: Hex | None
     path: str
     first_path: str
@@ -190,6 +211,8 @@ class DuplicateLockNode(FindingDetail, frozen=True):
 class UnusedLock(FindingDetail, frozen=True):
     """A lock path, given by the user, below which no transaction creates a sequential node."""
 
+    needs = CITED_EVENTS
+
     path: str
 
     def describe(self) -> FindingText:
@@ -198,6 +221,8 @@ class UnusedLock(FindingDetail, frozen=True):
 
 class ClaimVersionDecreased(FindingDetail, frozen=True):
     """A client of the configuration recipe that adopted an older version than it had before."""
+
+    needs = CITED_EVENTS
 
     client: str
     claim: str
@@ -215,6 +240,8 @@ class ClaimVersionDecreased(FindingDetail, frozen=True):
 class StaleFinalVersion(FindingDetail, frozen=True):
     """A client of the configuration recipe that stopped without adopting the last version written."""
 
+    needs = CITED_EVENTS
+
     client: str
     path: str
     version: int
@@ -231,6 +258,8 @@ class StaleFinalVersion(FindingDetail, frozen=True):
 
 class OverlappingClaims(FindingDetail, frozen=True):
     """A claim, such as holding a lock, made while a conflicting claim was still valid."""
+
+    needs = CITED_EVENTS
 
     client: str
     claim: str
@@ -251,6 +280,8 @@ class OverlappingClaims(FindingDetail, frozen=True):
 class BarrierPassedEarly(FindingDetail, frozen=True):
     """A client that passed a barrier before another participant had registered."""
 
+    needs = CITED_EVENTS
+
     client: str
     claim: str
     zxid: Hex
@@ -268,6 +299,8 @@ class BarrierPassedEarly(FindingDetail, frozen=True):
 class DuplicateName(FindingDetail, frozen=True):
     """Two clients of the naming recipe that were assigned the same number."""
 
+    needs = CITED_EVENTS
+
     client: str
     claim: str
     path: str
@@ -284,6 +317,8 @@ class DuplicateName(FindingDetail, frozen=True):
 
 class OperationCannotFollow(FindingDetail, frozen=True):
     """A read or compare-and-set that cannot follow any valid order of the earlier operations."""
+
+    needs = CITED_EVENTS
 
     operation: str
     expected: str  # the value that it read or compared

@@ -14,7 +14,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, assert_never, cast
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import (
@@ -38,6 +38,7 @@ from zabcheck.traces.event import (
 from zabcheck.traces.results.details import logs as details
 from zabcheck.traces.results.details.disks import RecordOfUnactivatedEpoch
 from zabcheck.traces.results.details.doubts import LinesMayBeLost
+from zabcheck.traces.results.details.evidence import Basis, Span
 from zabcheck.traces.results.details.logs import VoteValue
 from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
@@ -178,18 +179,27 @@ class LostLineRule(Rule):
 
     def _judge(self, finding: Finding) -> tuple[int | None, Support]:
         """Return the server whose log would have the absent line, if that is known, and the finding's support."""
-        gaps, detail = self.context.gaps, finding.detail
+        gaps = self.context.gaps
         text_logs = [
             sid for sid, track in gaps.log_tracks.items() if is_from_text_log(gaps.last_events[track])
         ]
-        if isinstance(detail, (RecordOfUnactivatedEpoch, details.UnmatchedSync)):
+        may_be_in_any_log = finding.detail.needs.span is Span.ANY_LOG
+        if may_be_in_any_log:
             return None, self._weigh(finding) if text_logs else Support.PROVED
         return finding.server, self._weigh(finding) if finding.server in text_logs else Support.PROVED
 
     def _weigh(self, finding: Finding) -> Support:
-        """Return the support for a finding in text logs. The kinds without a case rest on present lines alone."""
-        weigh = WEIGHERS.get(type(finding.detail))
-        return weigh(self, finding, finding.detail) if weigh else Support.PROVED
+        """Return the support for a finding in text logs."""
+        match basis := finding.detail.needs.basis:
+            case Basis.PRESENT_EVENTS:
+                return Support.PROVED
+            case Basis.ABSENT_LINE:
+                return Support.UNCONFIRMED
+            case Basis.LINE_ORDER:
+                return _weigh_order(finding)
+            case Basis.WEIGHED:
+                return WEIGHERS[type(finding.detail)](self, finding, finding.detail)
+        assert_never(basis)
 
     def weigh_own_vote(
         self, finding: Finding, detail: details.UnexpectedVote | details.WrongFirstVote
@@ -341,6 +351,7 @@ class LostLineRule(Rule):
         return (event.wall or 0) + (offsets[min(offsets)] if offsets else 0)
 
 
+# One for each kind that declares `Basis.WEIGHED`.
 WEIGHERS: dict[type[FindingDetail], Callable[[LostLineRule, Finding, Any], Support]] = {
     details.UnexpectedVote: LostLineRule.weigh_own_vote,
     details.WrongFirstVote: LostLineRule.weigh_own_vote,
@@ -359,9 +370,4 @@ WEIGHERS: dict[type[FindingDetail], Callable[[LostLineRule, Finding, Any], Suppo
     details.UnknownLearnerZxid: LostLineRule.weigh_learner_zxid,
     details.ProposalOutOfOrder: LostLineRule.weigh_succession,
     details.CommitOutOfOrder: LostLineRule.weigh_succession,
-    **dict.fromkeys((details.VoteZxidDecreased, details.CommitWithoutQuorum), lambda *_: Support.UNCONFIRMED),
-    **dict.fromkeys(
-        (details.ApplyOutOfOrder, details.EpochDecreased, details.EpochActivatedTwice),
-        lambda _, finding, __: _weigh_order(finding),
-    ),
 }

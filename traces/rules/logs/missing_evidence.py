@@ -2,11 +2,12 @@
 
 Many findings rest on the absence of a log line, which proves nothing where a log may have a gap. Findings about quorums
 rest on the voters, but a static ``zoo.cfg`` shows only the final server list, and a rolling restart can change it.
+Each kind of finding declares which of these it assumes, in `FindingDetail.needs`.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, assert_never
 
 from zabcheck.model.quorums import Majority
 from zabcheck.traces.event import Notified
@@ -21,6 +22,7 @@ from zabcheck.traces.results.details.doubts import (
     PossibleRotationGap,
     UnrecordedProcess,
 )
+from zabcheck.traces.results.details.evidence import ServerList, Span
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.details.logs import (
     ActivationWithoutQuorum,
@@ -37,6 +39,7 @@ from zabcheck.traces.rules.logs.unrecorded_processes import UnrecordedProcessDet
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
+    from zabcheck.traces.results.details.kinds import FindingDetail
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.logs.segments import LogSegment, LogSegmentRule
@@ -49,46 +52,6 @@ COVERAGE_DOUBTS = (
     LogStartsLater,
     NoServerLog,
     PossibleRotationGap,
-)
-# These depend on lines of other threads, which may precede the election or role in the log.
-ELECTION_FINDINGS = frozenset(
-    {
-        FindingKind.UNEXPECTED_VOTE,
-        FindingKind.UNSUPPORTED_DECISION,
-        FindingKind.WRONG_FIRST_VOTE,
-        FindingKind.ROLE_CONTRADICTS_LEADER,
-        FindingKind.UNCONNECTED_SUPPORTERS,
-    }
-)
-# These compare events that may be in different segments. A gap can hide a replaced disk or newer inputs.
-CROSS_SEGMENT_FINDINGS = frozenset({FindingKind.EPOCH_DECREASED, FindingKind.WRONG_SYNC_DECISION})
-# These assume that no line is absent between their events.
-CONTIGUITY_FINDINGS = (
-    ELECTION_FINDINGS
-    | CROSS_SEGMENT_FINDINGS
-    | {
-        FindingKind.VOTE_DIFFERS_FROM_DISK,
-        FindingKind.VOTE_ZXID_DECREASED,
-        FindingKind.SYNC_DIFFERS_FROM_VOTE,
-        FindingKind.PROPOSAL_OUT_OF_ORDER,
-        FindingKind.COMMIT_OUT_OF_ORDER,
-        FindingKind.APPLY_OUT_OF_ORDER,
-        FindingKind.COMMIT_WITHOUT_QUORUM,
-    }
-)
-# So do these, but they violate a guarantee, so an omission elsewhere in the log must not hide them.
-GUARANTEE_FINDINGS = frozenset(
-    {FindingKind.TRUNC_IGNORED, FindingKind.COMMIT_OMITTED_BY_EPOCH, FindingKind.DISCARDED_PROPOSAL_KEPT}
-)
-# These apply the recording's quorums to the server that logged their last event.
-QUORUM_FINDINGS = frozenset(
-    {
-        FindingKind.UNEXPECTED_VOTE,
-        FindingKind.UNSUPPORTED_DECISION,
-        FindingKind.ACTIVATION_WITHOUT_QUORUM,
-        FindingKind.COMMIT_WITHOUT_QUORUM,
-        FindingKind.UNDER_REPLICATED_COMMIT,
-    }
 )
 
 
@@ -116,7 +79,7 @@ class MissingEvidenceRule(Rule):
     def find_doubt(self, finding: Finding) -> Doubt | None:
         """Return a doubt if lines that the logs may have lost would explain a finding."""
         segment = self._logs.find_segment(finding.events[-1])
-        if finding.kind in GUARANTEE_FINDINGS and segment and self._logs.is_filtered:
+        if finding.detail.needs.span is Span.UNFILTERED_LOGS and segment and self._logs.is_filtered:
             return self._logs.omissions[finding.events[-1].server or 0]
         detail = finding.detail
         if isinstance(detail, ActivationWithoutQuorum) and segment and is_from_text_log(finding.events[-1]):
@@ -141,29 +104,39 @@ class MissingEvidenceRule(Rule):
         """Return a gap in the logs that could contain the lines whose absence caused the finding."""
         if isinstance(finding.doubt_reason, COVERAGE_DOUBTS):
             return finding.doubt_reason
-        if finding.kind is FindingKind.RECORD_OF_UNACTIVATED_EPOCH:
-            return self._find_unlogged_leader()
-        omissions = self._logs.omissions
-        if isinstance(finding.detail, UnknownLearnerZxid):  # the absent line is the learner's
-            return omissions.get(finding.detail.learner)
-        if isinstance(finding.detail, UnmatchedSync):  # the absent line is that of any possible leader
-            return next((doubt for sid, doubt in omissions.items() if sid != finding.detail.learner), None)
+        match span := finding.detail.needs.span:
+            case Span.NONE | Span.UNFILTERED_LOGS:  # `find_doubt` tests the latter
+                return None
+            case Span.LEARNER_LOG | Span.ANY_LOG:
+                return self._find_gap_in_other_log(finding.detail)
+            case Span.OWN_LOG | Span.ELECTION | Span.BETWEEN_EVENTS:
+                return self._find_gap_in_own_log(finding, span)
+        assert_never(span)
+
+    def _find_gap_in_own_log(self, finding: Finding, span: Span) -> Doubt | None:
         last = finding.events[-1]
-        segment = self._logs.find_segment(last)
-        if segment is None or finding.kind not in CONTIGUITY_FINDINGS:
-            return None
-        if omission := omissions.get(last.server or 0):
+        if (segment := self._logs.find_segment(last)) is None:
+            return None  # the event is not from a log
+        if omission := self._logs.omissions.get(last.server or 0):
             return omission
-        if finding.kind in ELECTION_FINDINGS:
+        if span is Span.ELECTION:
             is_first_election = segment.second_election_seq is None or last.seq < segment.second_election_seq
             return segment.gap if is_first_election else None
-        first_seq = min(event.seq for event in finding.events if event.track == last.track)
-        gaps = (
-            other.gap
-            for other in self._logs.segments[last.server or 0]
-            if first_seq < other.first_seq <= last.seq
-        )
-        return next(filter(None, gaps), None) if finding.kind in CROSS_SEGMENT_FINDINGS else None
+        if span is Span.BETWEEN_EVENTS:
+            first_seq = min(event.seq for event in finding.events if event.track == last.track)
+            segments = self._logs.segments[last.server or 0]
+            return next((s.gap for s in segments if s.gap and first_seq < s.first_seq <= last.seq), None)
+        return None
+
+    def _find_gap_in_other_log(self, detail: FindingDetail) -> Doubt | None:
+        omissions = self._logs.omissions
+        if isinstance(detail, UnknownLearnerZxid):  # the absent line is the learner's
+            return omissions.get(detail.learner)
+        if isinstance(detail, UnmatchedSync):  # the absent line is that of any possible leader
+            return next((doubt for sid, doubt in omissions.items() if sid != detail.learner), None)
+        if detail.kind is FindingKind.RECORD_OF_UNACTIVATED_EPOCH:
+            return self._find_unlogged_leader()
+        return next(iter(omissions.values()), None)  # it may be any server's
 
     def _find_unlogged_leader(self) -> Doubt | None:
         """Return a doubt if some server may have led an epoch outside the recorded logs."""
@@ -181,16 +154,20 @@ class MissingEvidenceRule(Rule):
         last, detail = finding.events[-1], finding.detail
         sid = (detail.leader if isinstance(detail, PacketWithoutQuorum) else finding.server) or 0
         segments = self._logs.segments.get(sid, [])
-        if finding.kind is FindingKind.UNSENT_VOTE:
-            # A server does not log its replies to servers outside its list.
-            receiver = getattr(last, "to", last.server)
-            candidates = [s for s in segments[:-1] if len(s.voters) > 1 and receiver not in s.voters]
-        elif isinstance(detail, PacketWithoutQuorum):
-            candidates = [s for s in segments if len(s.voters) > 1 and self._has_other_quorums(sid, s)]
-        elif finding.kind in QUORUM_FINDINGS and (segment := self._logs.find_segment(last)):
-            candidates = [segment] if self._is_explained_by_voters(finding, segment) else []
-        else:
-            return None
+        match detail.needs.server_list:
+            case ServerList.UNUSED:
+                return None
+            case ServerList.RECEIVER:
+                # A server does not log its replies to servers outside its list.
+                receiver = getattr(last, "to", last.server)
+                candidates = [s for s in segments[:-1] if len(s.voters) > 1 and receiver not in s.voters]
+            case ServerList.PACKET_QUORUM:
+                candidates = [s for s in segments if len(s.voters) > 1 and self._has_other_quorums(sid, s)]
+            case ServerList.VOTER_QUORUM | ServerList.ACK_QUORUM:
+                segment = self._logs.find_segment(last)
+                candidates = [segment] if segment and self._is_explained_by_voters(finding, segment) else []
+            case unknown:
+                assert_never(unknown)
         return DifferentServerList(sid, frozenset(candidates[0].voters)) if candidates else None
 
     def _has_other_quorums(self, sid: int, segment: LogSegment) -> bool:
@@ -219,7 +196,7 @@ class MissingEvidenceRule(Rule):
             # An omission may hide a restart, so that the segment mixes two lists.
             return sid in self._logs.omissions or (is_majority and segment.voters != set(self.members.voters))
         unknown_candidates = segment.peer_candidates - segment.own_candidates - segment.voters - {sid}
-        if finding.kind in ELECTION_FINDINGS and unknown_candidates:
+        if detail.needs.span is Span.ELECTION and unknown_candidates:
             return True  # a server ignores the votes for a candidate outside its list
         if finding.kind is FindingKind.UNSUPPORTED_DECISION and segment.voters <= set(self.members.voters):
             # A vote for a peer answers that peer's vote, which may precede the election in the log.
