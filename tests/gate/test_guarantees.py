@@ -76,6 +76,14 @@ def test_logs_alone_are_healthy_with_unchecked_guarantees_and_do_not_hold(capsys
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("project")
+def test_an_outage_with_undecided_safety_is_inconclusive_and_not_cached(capsys):
+    for _ in range(2):
+        status, _, _ = run_gate(ROOT / "src/zabcheck/recordings/lost-volume.zip", "conforms")
+        assert (status, "(cached)" in capsys.readouterr().out) == (3, False)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("project")
 def test_failover_with_logs_and_disks_holds(capsys):
     status, cell, junit = run_gate(ROOT / "tests/data/recordings/trunc-then-snap.tar.gz", "holds")
     assert (status, cell["unchecked"], junit.find("testsuite/system-out")) == (0, [], None)

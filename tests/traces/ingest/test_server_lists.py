@@ -143,6 +143,7 @@ def test_quorum_of_an_earlier_list_may_still_serve(tmp_path):
     outcome = validate(write(restart(logs, 5, 1, 4), tmp_path, dict.fromkeys(logs, tuple(logs))))
     assert outcome.status is Status.INCONCLUSIVE
     assert [each.server for each in outcome.incident.unaccounted] == [2, 3]
+    assert outcome.safety == "undecided"
 
 
 @pytest.mark.slow
