@@ -4,7 +4,6 @@ The points at which a validation can stop come from running it: each poll of the
 each call that the watchdog may preempt. So a new stage is tested without a change here.
 """
 
-import gzip
 import inspect
 import shutil
 import sys
@@ -190,14 +189,12 @@ def test_a_sound_recording_is_undecided_unless_only_its_explanation_stops(record
 
 
 @pytest.mark.slow
-def test_a_size_limit_on_a_snapshot_is_no_pass(recordings, tmp_path, monkeypatch):
-    folder = shutil.copytree(recordings / "diverged-disks", tmp_path / "r")
-    for snapshot in [each for each in folder.rglob("snapshot.*") if len(each.suffixes) == 1]:
-        snapshot.with_name(f"{snapshot.name}.gz").write_bytes(gzip.compress(snapshot.read_bytes()))
-        snapshot.unlink()
-    assert validate(folder).status == "diverged"
-    monkeypatch.setattr(source, "MAX_DECOMPRESSED_SIZE", 1000)
-    outcome = validate(folder)
+def test_a_size_limit_that_hides_the_diverged_server_is_no_pass(recordings, tmp_path, monkeypatch):
+    folder = recordings / "diverged-disks"
+    paths = [folder / "s1", folder / "s2", shutil.make_archive(tmp_path / "s3", "gztar", folder, "s3")]
+    assert validate(paths).status == "diverged"
+    monkeypatch.setattr(source, "MAX_DECOMPRESSED_SIZE", 5000)
+    outcome = validate(paths)
     assert (outcome.safety, list_passes(outcome)) == ("undecided", [])
 
 
