@@ -11,6 +11,7 @@ import msgspec
 
 from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
 from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording
 
@@ -49,7 +50,7 @@ _encoder = msgspec.json.Encoder(enc_hook=hex)
 def read(stream: BinaryIO, name: str) -> Iterator[Base]:
     """Yield the events in ``stream``. ``name`` is the file name for error messages.
 
-    A final line without a newline is ignored, because the file may still be being written.
+    The last line needs no line end. If it is cut off, it is skipped, because the file may still be being written.
 
     Raises:
         UnreadableError: a line is not a valid event.
@@ -60,10 +61,11 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
         if not line.endswith(b"\n"):
             if len(line) == MAX_LINE_BYTES:
                 raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
-            return
-        if line.isspace():
-            continue
-        yield decode_line(line.removeprefix(BOM_UTF8), f"{name}, line {number}")
+            if is_cut_off(line):
+                return
+            line = line.rstrip(b"\0")  # a power loss may leave these in place of the line end
+        if text := line.removeprefix(BOM_UTF8).strip():
+            yield decode_line(text, f"{name}, line {number}")
 
 
 def decode_line(line: bytes, at: str) -> Base:
@@ -73,7 +75,8 @@ def decode_line(line: bytes, at: str) -> Base:
     except FormatVersionError as error:
         raise UnreadableError(at, None, error.message, hint=error.hint) from None
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise UnreadableError(at, None, f"invalid event (schema {SCHEMA}): {error}") from None
+        hint = CUT_LINE_HINT if is_cut_off(line) else ""
+        raise UnreadableError(at, None, f"invalid event (schema {SCHEMA}): {error}", hint=hint) from None
 
 
 def _decode_event(line: bytes) -> Base:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
 
+from zabcheck.formats import json_lines
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Missing, Recording
 from zabcheck.traces.membership.config_events import encode_membership
@@ -164,11 +165,14 @@ class TraceWriter:
 
 
 def _recover_next_seq(path: Path) -> int:
-    """Truncate a torn last line from the segment at ``path``, and return the next event's sequence number."""
+    """End the segment at ``path`` after its last complete line, and return the next event's sequence number."""
     with path.open("rb+") as file:
         size = file.seek(0, 2)
         file.seek(max(0, size - TAIL_BYTES))
         tail = file.read()
+        if json_lines.is_complete(tail.rpartition(b"\n")[2]) and tail.endswith(b"}"):
+            file.write(b"\n")
+            size, tail = size + 1, tail + b"\n"
         complete_size = tail.rfind(b"\n") + 1
         file.truncate(size - len(tail) + complete_size)
     if numbers := re.findall(rb'"track":"s\d+/log","seq":(\d+)', tail[:complete_size]):

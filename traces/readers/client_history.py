@@ -20,6 +20,7 @@ import msgspec
 from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.java_compat import to_unsigned64
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
 from zabcheck.input_limits import HISTORY_ARRAY_SIZE, JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
@@ -171,7 +172,8 @@ def read_client_history(
             track = tracks.setdefault(entry.client, Track(f"client/{entry.client}"))
             yield _build_event(track, entry, f"{name}:{number}")
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-            raise UnreadableError(name, position, str(error)) from error
+            hint = CUT_LINE_HINT if is_cut_off(line) else ""
+            raise UnreadableError(name, position, str(error), hint=hint) from error
 
 
 def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | SessionState | Claim:

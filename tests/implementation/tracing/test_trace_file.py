@@ -64,6 +64,18 @@ def test_sequence_continues_after_crash_and_torn_line_is_dropped(tmp_path: Path)
     assert [event.seq for event in read_events(tmp_path) if event.track == "s1/log"] == [0, 1, 2, 3, 4]
 
 
+def test_restart_keeps_a_complete_last_line_without_a_line_end(tmp_path: Path) -> None:
+    writer = make_writer(tmp_path)
+    writer.emit(Logged, zxid=Hex(1))
+    writer.close()
+    (segment,) = tmp_path.iterdir()
+    segment.write_bytes(segment.read_bytes().removesuffix(b"\n"))
+    restarted = make_writer(tmp_path)
+    restarted.emit(Started)
+    restarted.close()
+    assert [(type(event), event.seq) for event in read_events(tmp_path)[1:]] == [(Logged, 0), (Started, 1)]
+
+
 def test_roll_back_discards_events_and_reuses_sequence_numbers(tmp_path: Path) -> None:
     writer = make_writer(tmp_path)
     writer.emit(Logged, zxid=Hex(1))

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
+from zabcheck.traces.readers.logs.json_layout import is_complete_json_line
 from zabcheck.traces.readers.logs.lines import MAX_LINE_BYTES
 
 if TYPE_CHECKING:
@@ -25,7 +26,8 @@ def count_lines(text: bytes) -> int:
 def read_chunks(stream: Any) -> Iterator[bytes]:
     """Yield about `CHUNK_SIZE` bytes at a time. Only the last chunk may end within a line.
 
-    An overlong line may lose bytes beyond `MAX_LINE_BYTES`. The lines before a read error are still yielded.
+    A last line of complete JSON gets a line end. An overlong line may lose bytes beyond `MAX_LINE_BYTES`. The lines
+    before a read error are still yielded.
     """
     parts, size = list[bytes](), 0
     try:
@@ -44,7 +46,8 @@ def read_chunks(stream: Any) -> Iterator[bytes]:
         text = b"".join(parts)
         yield text[: text.rfind(b"\n") + 1]
         raise
-    yield b"".join(parts)
+    text = b"".join(parts)
+    yield text + b"\n" if is_complete_json_line(text[text.rfind(b"\n") + 1 :]) else text
 
 
 @contextmanager

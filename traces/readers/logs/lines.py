@@ -20,7 +20,7 @@ from zabcheck.traces.readers.logs.java_exceptions import (
     UNCAUGHT_PREFIX,
     keep_continuation,
 )
-from zabcheck.traces.readers.logs.json_layout import infer_json_layout
+from zabcheck.traces.readers.logs.json_layout import infer_json_layout, is_complete_json_line
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, infer_layout
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS, match_message
 
@@ -364,7 +364,7 @@ def _read_truncated_lines(stream: LineReader) -> Iterator[bytes]:
         part = raw
         while len(part) == MAX_LINE_BYTES and part[-1:] != b"\n":
             part = stream.readline(MAX_LINE_BYTES)
-        yield raw
+        yield raw + b"\n" if raw[-1:] != b"\n" and is_complete_json_line(raw) else raw
 
 
 def _find_uncaught_exception(raw: bytes) -> int:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, BinaryIO
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.traces.readers.logs.encodings import strip_hole
+from zabcheck.traces.readers.logs.json_layout import is_complete_json_line
 from zabcheck.traces.readers.logs.lines import LayoutCache, read_log_lines
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 
@@ -74,6 +75,8 @@ class LogTailer:
         self._file_id = get_file_id(log.name)
         self._layouts = LayoutCache()
         self._partial_line = b""
+        # The latest line was complete JSON, and was returned before its line end was written.
+        self._is_line_end_pending = False
         self._line_number = 0
         self._remaining_lines: float = 0
 
@@ -94,7 +97,7 @@ class LogTailer:
                 return
             self._stream.close()
             self._stream, self._file_id = self._log.open(), get_file_id(self._log.name)
-            self._partial_line, self._line_number = b"", 0
+            self._partial_line, self._line_number, self._is_line_end_pending = b"", 0, False
 
     @property
     def is_caught_up(self) -> bool:
@@ -116,9 +119,16 @@ class LogTailer:
         while line.startswith(b"\0"):  # the hole that truncation leaves if the writer does not append
             line = strip_hole(line)
             line += b"" if line.endswith(b"\n") else self._stream.readline(limit - len(line))
-        if line[-1:] != b"\n" and len(line) < limit:
+        if self._is_line_end_pending and line.isspace() and line.endswith(b"\n"):
+            self._is_line_end_pending, self._partial_line = False, b""
+            return self.readline(limit)
+        is_unterminated = line[-1:] != b"\n" and len(line) < limit
+        if is_unterminated and not is_complete_json_line(line):
             self._partial_line = line
             return b""
+        if is_unterminated:
+            line += b"\n"
+        self._is_line_end_pending = is_unterminated
         self._partial_line = b""
         self._remaining_lines -= 1
         self._line_number += line[-1:] == b"\n"

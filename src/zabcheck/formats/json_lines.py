@@ -1,0 +1,39 @@
+"""Tells a complete line of JSON Lines from one that is cut off, for every reader of that format.
+
+A line is *complete* once it closes the object that it opens, with or without a line end: no proper prefix of a JSON
+object is one. A complete line counts. A line that is *cut off* never does, and the user is told of it.
+"""
+
+from __future__ import annotations
+
+import re
+from codecs import BOM_UTF8
+
+CUT_LINE_HINT = "if the writer was killed in the middle of this line, delete it"
+# A string, which may lack its end, or a brace.
+_TOKEN_PATTERN = re.compile(rb'"(?:[^"\\]++|\\.)*+"?|[{}]', re.DOTALL)
+
+
+def is_complete(line: bytes) -> bool:
+    """Return whether the line opens an object and closes it. The object need not be valid."""
+    if not _opens_object(line):
+        return False
+    depth = 0
+    for token in _TOKEN_PATTERN.finditer(line):
+        if token[0] == b"{":
+            depth += 1
+        elif token[0] == b"}":
+            depth -= 1
+            if depth == 0:
+                return True
+    return False
+
+
+def is_cut_off(line: bytes) -> bool:
+    """Return whether the line opens an object without closing it, or is only NUL bytes, as after a power loss."""
+    is_unwritten = line.startswith(b"\0") and not line.strip(b"\0")
+    return is_unwritten or (_opens_object(line) and not is_complete(line))
+
+
+def _opens_object(line: bytes) -> bool:
+    return line.removeprefix(BOM_UTF8).lstrip().startswith(b"{")
