@@ -50,6 +50,7 @@ from zabcheck.traces.ingest.config_files import (
     read_config_files,
     select_latest_ensembles,
 )
+from zabcheck.traces.ingest.cut_lines import check_last_lines
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
 from zabcheck.traces.ingest.disk_images import DiskLayout, find_layouts
@@ -412,6 +413,7 @@ def open_recording(
         if (missing := list_missing_before(logs, index))
     ]
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
+    notes += check_last_lines(files.event_files, chain(*rotations))
     headers = list(filter(None, map(_read_header, files.event_files)))
     header = next(iter(headers), None)
     is_release_given, (release, remark) = bool(release), _resolve_release(files, header, release)
