@@ -287,6 +287,32 @@ def generate_events() -> Iterator[str]:
             for kind in get_args(Event)
         ),
     )
+    yield "## The last line"
+    yield (
+        "In every file of JSON Lines, a line is *complete* once it closes its object. A complete last line counts, "
+        "with or without a line end. Otherwise it is *cut off*, as when its writer was killed:"
+    )
+    yield format_table(
+        ("Input", "If the last line is cut off"),
+        (
+            (
+                "An event file, or a server log in JSON",
+                (
+                    "The other lines are validated, and a note names the file. With `--complete-history`, such an "
+                    "event file leaves the history unchecked"
+                ),
+            ),
+            (
+                "An event file from `zabcheck trace`",
+                "An error. The file lists one source after another, so whole sources may be missing",
+            ),
+            (
+                "A client history, a step log, a Jepsen history or a log export",
+                "An error names the line, because the other lines may depend on it",
+            ),
+            ("A log that `--follow` is reading", "zabcheck waits for the rest of the line"),
+        ),
+    )
     yield "## Evidence"
     yield (
         "Each row names a kind of evidence, and the properties that `zabcheck validate` checks with it. "

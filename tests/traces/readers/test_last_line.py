@@ -1,0 +1,251 @@
+"""Every reader of JSON Lines, on one list of line ends and cut lines."""
+
+from __future__ import annotations
+
+import gzip
+import io
+import json
+import tarfile
+import zipfile
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+import zabcheck
+from tests.traces.layouts import entries, relaid
+from zabcheck import UsageError
+from zabcheck.formats import json_lines
+from zabcheck.formats.streams.source import source_from_file
+from zabcheck.traces import jsonl
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.readers.jepsen import read_jepsen_history
+from zabcheck.traces.readers.logs.files import ServerLog
+from zabcheck.traces.readers.logs.tail import LogTailer
+from zabcheck.traces.readers.step_log import read_step_log
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def encode(*objects):
+    return [json.dumps(each, ensure_ascii=False).encode() for each in objects]
+
+
+TWO_LEADERS = encode(
+    {"kind": "recording", "voters": [1, 2, 3], "track": "recording", "seq": 0},
+    {"kind": "role_taken", "role": "leading", "leader": 1, "track": "s1/log", "seq": 0, "server": 1},
+    {"kind": "activated", "epoch": "0x2", "supporters": [1, 3], "track": "s1/log", "seq": 1, "server": 1},
+    {"kind": "activated", "epoch": "0x2", "supporters": [2, 3], "track": "s2/log", "seq": 0, "server": 2},
+)
+HISTORY = encode(
+    {"client": "a", "server": 1, "op": "create", "start": 1, "end": 2, "ok": True, "path": "/x", "value": "1"},
+    {"client": "a", "server": 1, "op": "set", "start": 3, "end": 4, "ok": True, "args": {"path": "/x", "value": "é}"}},
+)  # fmt: skip
+STEPS = encode({"action": "elect", "args": {"server": 1}}, {"action": "write", "args": {"key": "é}"}})
+MODEL_EVENTS = encode(
+    {"kind": "recording", "track": "recording", "seq": 0},
+    {"kind": "step", "track": "s1/steps", "seq": 0, "transition": "elect"},
+    {"kind": "step", "track": "s1/steps", "seq": 1, "transition": "write"},
+)
+JEPSEN = encode(
+    {"process": 0, "type": "invoke", "f": "write", "value": 1},
+    {"process": 0, "type": "ok", "f": "write", "value": 1},
+    {"process": 0, "type": "invoke", "f": "read", "value": None},
+    {"process": 0, "type": "ok", "f": "read", "value": 2},
+)
+LOG = """\
+2026-03-01 04:00:00,000 [myid:3] - INFO  [main:QuorumPeerMain@1] - Starting quorum peer, myid=3
+2026-03-01 04:00:00,500 [myid:3] - INFO  [main:QuorumPeer@1] - LOOKING
+2026-03-01 04:00:00,600 [myid:3] - INFO  [main:FastLeaderElection@1] - New election. My id = 3, proposed zxid=0x0
+2026-03-01 04:00:01,000 [myid:3] - INFO  [main:QuorumPeer@1] - LEADING
+"""
+SPLUNK = encode(*({"result": {"_raw": line, "_time": line[:19]}} for line in LOG.splitlines()))
+
+
+def convert_log(layout, front="nothing"):
+    return [line.encode() for line in relaid(entries(LOG), layout, front, 3)]
+
+
+def read_recording(path):
+    recording = open_recording([str(path)])
+    return [(event.track, event.seq, event.wall) for event in recording.read_events()], recording.notes
+
+
+def read_steps(path):
+    return [entry.action for entry in read_step_log([source_from_file(path)]).entries], ()
+
+
+def read_jepsen(path):
+    return [each._replace(at="") for each in read_jepsen_history(source_from_file(path)).operations], ()
+
+
+class Reader(NamedTuple):
+    lines: list[bytes]
+    read: Callable[[Path], tuple[Any, tuple[str, ...]]]  # returns the content and the notes
+    skips_cut_line: bool
+
+
+READERS = {
+    "events": Reader(TWO_LEADERS, read_recording, skips_cut_line=True),
+    "ECS log": Reader(convert_log("ECS"), read_recording, skips_cut_line=True),
+    "Docker log": Reader(convert_log("upstream", "json-file"), read_recording, skips_cut_line=True),
+    "prefixed log": Reader(convert_log("Logstash", "CRI"), read_recording, skips_cut_line=True),
+    "client history": Reader(HISTORY, read_recording, skips_cut_line=False),
+    "step log": Reader(STEPS, read_steps, skips_cut_line=False),
+    "model events": Reader(MODEL_EVENTS, read_steps, skips_cut_line=False),
+    "Jepsen": Reader(JEPSEN, read_jepsen, skips_cut_line=False),
+    "Splunk": Reader(SPLUNK, read_recording, skips_cut_line=False),
+}
+# The separator of the lines, and what follows the last one.
+LINE_ENDS = {
+    "none": (b"\n", b""),
+    "CRLF": (b"\r\n", b"\r\n"),
+    "CRLF, none": (b"\r\n", b""),
+    "half of CRLF": (b"\r\n", b"\r"),
+    "spaces": (b"\n", b" \t"),
+    "blank lines": (b"\n", b"\n\n  "),
+}
+CUTS = {
+    "first byte": lambda line: line[:1],
+    "in a key": lambda line: line[: line.index(b'{"') + 4],
+    "half": lambda line: line[: len(line) // 2],
+    "last brace": lambda line: line[:-1],
+    "before NUL bytes": lambda line: line[:-5] + bytes(9),
+    "only NUL bytes": lambda _: bytes(9),
+}
+each_reader = pytest.mark.parametrize("reader", READERS.values(), ids=READERS)
+
+
+@pytest.fixture(autouse=True)
+def _use_empty_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def save(content, name="lines.jsonl"):
+    """Write a file, or an archive of ``lines.jsonl``, as the name implies."""
+    path = Path(name)
+    if path.suffix == ".zip":
+        with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+            archive.writestr("lines.jsonl", content)
+    elif path.suffix == ".tgz":
+        member = tarfile.TarInfo("lines.jsonl")
+        member.size = len(content)
+        with tarfile.open(path, "w:gz") as archive:
+            archive.addfile(member, io.BytesIO(content))
+    else:
+        path.write_bytes(gzip.compress(content) if path.suffix == ".gz" else content)
+    return path
+
+
+def terminate(lines):
+    return b"".join(line + b"\n" for line in lines)
+
+
+@each_reader
+@pytest.mark.parametrize(("separator", "end"), LINE_ENDS.values(), ids=LINE_ENDS)
+def test_complete_last_line_counts(reader, separator, end):
+    whole = reader.read(save(terminate(reader.lines)))
+    assert whole != reader.read(save(terminate(reader.lines[:-1])))
+    assert reader.read(save(separator.join(reader.lines) + end)) == whole
+
+
+@each_reader
+@pytest.mark.parametrize("cut", CUTS.values(), ids=CUTS)
+def test_cut_last_line_is_mentioned(reader, cut):
+    *others, last = reader.lines
+    if reader.skips_cut_line:
+        expected, other_notes = reader.read(save(terminate(others)))
+        content, notes = reader.read(save(terminate(others) + cut(last)))
+        assert content == expected
+        assert {*notes} - {*other_notes} == {"the last line of lines.jsonl is cut off"}
+    else:
+        with pytest.raises(UsageError, match=rf"lines\.jsonl(:|, line ){len(reader.lines)}: ") as caught:
+            reader.read(save(terminate(others) + cut(last)))
+        assert caught.value.hint
+
+
+@pytest.mark.parametrize("name", ["lines.jsonl.gz", "all.zip", "all.tgz"])
+@pytest.mark.parametrize("kind", ["events", "ECS log"])
+def test_compression_changes_nothing(kind, name):
+    lines = READERS[kind].lines
+    assert read_recording(save(b"\n".join(lines), name)) == read_recording(save(terminate(lines)))
+    content, notes = read_recording(save(b"\n".join(lines)[:-1], name))
+    assert content == read_recording(save(terminate(lines[:-1])))[0]
+    assert sum(name in note and "cut off" in note for note in notes) == 1
+
+
+@pytest.mark.slow
+def test_second_leader_on_the_last_line_is_a_violation():
+    assert zabcheck.validate(save(b"\n".join(TWO_LEADERS))).verdict == "violates"
+
+
+@pytest.mark.slow
+def test_result_mentions_a_cut_line():
+    outcome = zabcheck.validate(save(b"\n".join(TWO_LEADERS)[:-1]))
+    assert "the last line of lines.jsonl is cut off" in outcome.remarks
+
+
+@pytest.mark.parametrize("last", [b'{"kind": "started",}', b"text", TWO_LEADERS[-1] + b'\r{"kind'])
+def test_invalid_last_event_is_not_taken_for_a_cut_one(last):
+    with pytest.raises(UsageError, match="line 2: invalid event"):
+        list(jsonl.read(io.BytesIO(TWO_LEADERS[0] + b"\n" + last), "lines.jsonl"))
+
+
+def test_refuses_a_cut_export():
+    exported = jsonl.lines(open_recording([str(save(terminate(TWO_LEADERS)))]).export_events())
+    assert open_recording([str(save(exported[:-1]))]).notes == ()
+    with pytest.raises(UsageError, match="cut off"):
+        open_recording([str(save(exported[:-2]))])
+
+
+@pytest.mark.slow
+def test_history_in_a_cut_event_file_is_not_complete():
+    events = open_recording([str(save(terminate(HISTORY)))]).read_events()
+    content = terminate(TWO_LEADERS[:1]) + jsonl.lines(events)
+    assert zabcheck.validate(save(content[:-1]), complete_history=True).verdict == "conforms"
+    assert zabcheck.validate(save(content[:-2]), complete_history=True).verdict == "inconclusive"
+
+
+@pytest.mark.parametrize("end", [b"\n", b"\r\n"])
+@pytest.mark.parametrize("kind", ["ECS log", "Docker log", "prefixed log"])
+def test_following_waits_for_the_rest_of_a_line(kind, end):
+    first, *others = READERS[kind].lines
+    path = save(first + end)
+    with closing(LogTailer(ServerLog.from_source(source_from_file(path)))) as tailer:
+
+        def append(content):
+            with path.open("ab") as file:
+                file.write(content)
+            return [line.number for line in tailer.read_new_lines()]
+
+        assert append(b"") == [1]
+        for number, line in enumerate(others, 2):
+            assert append(line[:-1]) == []
+            assert append(line[-1:]) == [number]
+            assert [append(bytes([byte])) for byte in end] == [[]] * len(end)
+
+
+def test_object_in_a_line_of_text_does_not_complete_it():
+    start = LOG + '2026-03-01 04:00:02,000 [myid:3] - INFO  [main:QuorumPeer@1] - LOOKING {"a": 1}'
+    assert read_recording(save(start.encode())) == read_recording(save(LOG.encode()))
+
+
+_TEXT = st.text('{}[]"\\é ', max_size=4)
+_VALUES = st.recursive(
+    _TEXT | st.integers(),
+    lambda each: st.lists(each, max_size=2) | st.dictionaries(_TEXT, each, max_size=2),
+    max_leaves=6,
+)
+
+
+@pytest.mark.slow
+@given(st.dictionaries(_TEXT, _VALUES, max_size=3))
+def test_only_the_whole_object_is_complete(document):
+    (line,) = encode(document)
+    assert json_lines.is_complete(line)
+    assert not json_lines.is_cut_off(line)
+    assert all(json_lines.is_cut_off(line[:size]) for size in range(1, len(line)))
