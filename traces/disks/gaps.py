@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
-from functools import lru_cache
+from dataclasses import dataclass, replace
+from functools import cached_property, lru_cache
 from heapq import nsmallest
 from itertools import islice
 from typing import TYPE_CHECKING
@@ -14,6 +14,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
+from zabcheck.traces.disks.replay_plan import Link
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_refuted_links, list_written_zxids
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
@@ -53,7 +54,7 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
     own = disk.repaired or disk
     for before, after in _list_epoch_changes(own) if own.is_sound else ():
-        if _is_gap(own, before, after, others):
+        if _is_gap(_EpochChange(own, before, after, others)):
             reason = f"version-2: a log or a snapshot before {after:#x} is missing"
             recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
             kind = disk.kind if disk.repaired else DiskKind.INCOMPLETE
@@ -71,48 +72,114 @@ def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
         before = max(before, run.last)
 
 
-def _is_gap(disk: Disk, before: int, after: int, others: Collection[Disk]) -> bool:
-    finished = (each.event for each in disk.directory.snapshots if not each.name.endswith(".tmp"))
-    invalid = [each.zxid for each in finished if not each.valid and disk.snapshot_zxid < each.zxid < after]
-    has_more = any(_ends_epoch_later(other, before, after) for other in others)
-    has_more = has_more or bool(
-        disk.mismatch and any(find_end_by_digest(o, disk, after) > before for o in others)
-    )
-    ends = {
-        link.before
-        for other in others
-        if other.server != disk.server
-        for link in other.links
-        if link.after == after
-    }
-    # The disk's own fuzzy snapshot has a write that its log skips, and nothing shows that the epoch omits it.
-    is_confirmed = before in ends or after in disk.digests.verified_epoch_starts
-    if (has_more or not is_confirmed) and before < disk.snapshot_end < after:
-        return True
-    if invalid and any(map(get_counter, ends - {before})):
-        return True
-    # Releases before 3.5.3 replay any log on an empty tree.
-    if not (before or disk.snapshot or 0 in ends) and (
-        has_more or any(other.covered_zxid for other in others)
-    ):
-        return True
-    if (before, after, True) not in disk.links and after not in disk.digests.verified_epoch_starts:
-        # One tree may have kept a discarded write (ZOOKEEPER-1549), unless a digest speaks for it.
-        holders = {other.server for other in others if _has_applied_between(other, before, after)}
-        holders |= {
-            other.server for other in others if has_more and clip_runs(other.runs, before + 1, after - 1)
-        }
-        if len(holders) > (not disk.mismatch) or _skips_version(disk, before, after):
+@dataclass(frozen=True)
+class _EpochChange:
+    """A disk's replay of ``after``, the first zxid of an epoch, directly after ``before``."""
+
+    disk: Disk
+    before: int
+    after: int
+    others: Collection[Disk]  # may include the disk itself, and its server's copies
+
+    @cached_property
+    def other_ends(self) -> set[int]:
+        """The zxids that precede `after` on the disks of other servers."""
+        links = (link for other in self.others if other.server != self.disk.server for link in other.links)
+        return {link.before for link in links if link.after == self.after}
+
+    @cached_property
+    def has_later_end(self) -> bool:
+        """Whether some disk shows that the epoch began with transactions after `before`."""
+        if any(_ends_epoch_later(other, self.before, self.after) for other in self.others):
             return True
-    if (mismatch := disk.mismatch) is None or mismatch.zxid != after:
-        return False
-    if invalid or has_more:
-        return True
-    # The leader may be at fault if it had fewer znodes, or if another disk has its tree after the same records.
-    peers = (
-        other for other in others for link in other.links if link[:2] == (before, after) and other.is_sound
+        # A disk that never reached the epoch has no link to it. Its tree may still fit the digest that this one fails.
+        return self.disk.mismatch is not None and any(
+            find_end_by_digest(other, self.disk, self.after) > self.before for other in self.others
+        )
+
+    @property
+    def has_invalid_snapshot(self) -> bool:
+        """Whether the server skips a snapshot before the epoch, which may be that of a SNAP."""
+        finished = (each.event for each in self.disk.directory.snapshots if not each.name.endswith(".tmp"))
+        return any(not each.valid and self.disk.snapshot_zxid < each.zxid < self.after for each in finished)
+
+    @property
+    def is_verified_by_digest(self) -> bool:
+        return self.after in self.disk.digests.verified_epoch_starts
+
+
+def _is_gap(change: _EpochChange) -> bool:
+    """Return whether the replay skips transactions, which takes evidence: any zxid may be the last of its epoch."""
+    return (
+        _skips_write_of_own_snapshot(change)
+        or _has_lost_received_snapshot(change)
+        or _starts_from_empty_tree(change)
+        or _may_lack_log_with_writes(change)
+        or _fails_digest_by_own_fault(change)
     )
-    return mismatch.actual < mismatch.expected and all(other.mismatch for other in peers)
+
+
+def _skips_write_of_own_snapshot(change: _EpochChange) -> bool:
+    """Return whether the fuzzy snapshot has a write that the log skips, and the epoch is not known to omit it."""
+    if not change.before < change.disk.snapshot_end < change.after:
+        return False
+    is_end_confirmed = change.before in change.other_ends or change.is_verified_by_digest
+    return change.has_later_end or not is_end_confirmed
+
+
+def _has_lost_received_snapshot(change: _EpochChange) -> bool:
+    """Return whether a snapshot is invalid, and another server begins the epoch after a different transaction.
+
+    A log lacks what a SNAP delivered, and keeps the proposals that it superseded, so that end may be later or earlier.
+    """
+    # A zxid with counter 0 only names a snapshot, and does not show which transaction was the last.
+    has_other_end = any(get_counter(end) for end in change.other_ends - {change.before})
+    return change.has_invalid_snapshot and has_other_end
+
+
+def _starts_from_empty_tree(change: _EpochChange) -> bool:
+    """Return whether the log is replayed on nothing, as releases before 3.5.3 do, although the ensemble had data."""
+    has_earlier_data = change.before or change.disk.snapshot
+    is_first_epoch_with_data = 0 in change.other_ends
+    if has_earlier_data or is_first_epoch_with_data:
+        return False
+    return change.has_later_end or any(other.covered_zxid for other in change.others)
+
+
+def _may_lack_log_with_writes(change: _EpochChange) -> bool:
+    """Return whether a log file may be missing here, and other disks or the znodes' versions show writes in it."""
+    disk, before, after = change.disk, change.before, change.after
+    are_adjacent_in_one_file = Link(before, after, is_certain=True) in disk.links
+    if are_adjacent_in_one_file or change.is_verified_by_digest:
+        return False
+    # A record may be a discarded proposal, so it counts only if the epoch is known to begin later.
+    holders = {
+        other.server
+        for other in change.others
+        if _has_applied_between(other, before, after)
+        or (change.has_later_end and clip_runs(other.runs, before + 1, after - 1))
+    }
+    # One tree may have kept a discarded write (ZOOKEEPER-1549). It suffices only if this disk also fails a digest.
+    needed_holders = 1 if disk.mismatch else 2
+    return len(holders) >= needed_holders or _skips_version(disk, before, after)
+
+
+def _fails_digest_by_own_fault(change: _EpochChange) -> bool:
+    """Return whether the digests begin to differ with the epoch, and not because the leader's tree was wrong."""
+    mismatch = change.disk.mismatch
+    if mismatch is None or mismatch.zxid != change.after:
+        return False
+    if change.has_invalid_snapshot or change.has_later_end:
+        return True
+    # A digest is a sum over the znodes, so the leader may have lacked some unless its digest is the larger one.
+    has_fewer_znodes = mismatch.actual < mismatch.expected
+    # If the same two records give another disk the leader's tree, no record is missing between them.
+    is_link_confirmed = any(
+        link[:2] == (change.before, change.after) and other.is_sound and not other.mismatch
+        for other in change.others
+        for link in other.links
+    )
+    return has_fewer_znodes and not is_link_confirmed
 
 
 @lru_cache(maxsize=8)
