@@ -20,12 +20,13 @@ from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.recording import OpenRecording
+    from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.restart.disks import WhatIf
 
 
@@ -181,51 +182,91 @@ def list_limitations(
     down: Collection[int],
     former: Iterable[QuorumVerifier],
 ) -> Iterator[Doubt]:
-    """Yield the reasons why a search that finds no harm is no pass. The servers have run with ``former``."""
-    if recording.ensemble is None and not recording.is_standalone:
+    """Yield the reasons why a search that finds no harm is no pass.
+
+    ``found`` has the disks in the recording, and ``disks`` those after a plan or a what-if option. The servers have run
+    with the quorums of ``former``.
+    """
+    are_voters_inferred = recording.ensemble is None and not recording.is_standalone
+    if are_voters_inferred:
         yield Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters)
-    damaged, faulty = (
-        tuple(sid for sid, disk in disks.items() if disk.kind is kind and sid not in down)
-        for kind in (DiskKind.DAMAGED, DiskKind.FAULTY)
-    )
-    yield from [Doubt(DoubtKind.CANNOT_START, damaged)] * bool(damaged)
-    yield from [Doubt(DoubtKind.FAULTY_START, faulty)] * bool(faulty)
-    if harmed := tuple(
-        sid for sid, disk in disks.items() if disk.recovery.damage and sid not in (*down, *faulty)
-    ):
-        yield Doubt(DoubtKind.DAMAGED_TREE, harmed)
-    if gaps := tuple(
-        sid for sid, disk in disks.items() if disk.recovery.resumes_at and sid not in (*down, *damaged)
-    ):
-        yield Doubt(DoubtKind.GAP, gaps)
-    # A copy or a backup does not show what the disk that it replaces once had.
-    hiding = {
-        sid
-        for sid, disk in disks.items()
-        if (found[sid].files and _may_hide_commits(found[sid]))
-        or (disk.kind is not DiskKind.COPIED and _may_hide_commits(disk))
+    starting = {sid: disk for sid, disk in disks.items() if sid not in down}
+    yield from _list_unsound_disks(starting)
+    newest = max(disk.last_zxid for disk in (*found.values(), *disks.values()))
+    if ahead := _find_snapshots_ahead_of_logs(disks, starting, newest):
+        yield Doubt(DoubtKind.DIFFERENT_DATA, ahead, "a snapshot that is ahead of all logs")
+    hiding = _find_partial_disks(found, disks) | _find_quorum_without_last_logs(found, recording.members)
+    yield from _list_unseen_commits(found, hiding, newest, former)
+
+
+def _list_unsound_disks(starting: Mapping[int, Disk]) -> Iterator[Doubt]:
+    """Yield the doubts about the servers that cannot start, or that start with wrong data."""
+
+    def select(condition: Callable[[Disk], object]) -> tuple[int, ...]:
+        return tuple(sid for sid, disk in starting.items() if condition(disk))
+
+    servers_by_kind = {
+        DoubtKind.CANNOT_START: select(lambda disk: disk.kind is DiskKind.DAMAGED),
+        DoubtKind.FAULTY_START: select(lambda disk: disk.kind is DiskKind.FAULTY),
+        # A faulty start already says that the tree is wrong.
+        DoubtKind.DAMAGED_TREE: select(
+            lambda disk: disk.recovery.damage and disk.kind is not DiskKind.FAULTY
+        ),
+        # A server that cannot start does not serve with its gap.
+        DoubtKind.GAP: select(lambda disk: disk.recovery.resumes_at and disk.kind is not DiskKind.DAMAGED),
     }
-    # Some server has logged what a SNAP delivers. A quorum whose snapshots are past all logs has lost its last logs.
+    return (Doubt(kind, servers) for kind, servers in servers_by_kind.items() if servers)
+
+
+def _find_snapshots_ahead_of_logs(
+    disks: Mapping[int, Disk], starting: Mapping[int, Disk], newest: int
+) -> tuple[int, ...]:
+    """Return the servers whose fuzzy snapshots have writes after ``newest``, which no DIFF passes on to the others."""
+    ahead = tuple(sid for sid, disk in disks.items() if disk.runs and disk.snapshot_end > newest)
+    if not ahead:
+        return ()
+    # Copies of one disk load the same tree.
+    have_same_files = all(disk.files is disks[ahead[0]].files for disk in starting.values())
+    return () if have_same_files else ahead
+
+
+def _find_partial_disks(found: Mapping[int, Disk], disks: Mapping[int, Disk]) -> set[int]:
+    """Return the servers whose files, as found or as they start, may not show all that they have logged."""
+    # A copy or a backup does not show what the disk that it replaces once had.
+    as_found = {sid for sid in disks if found[sid].files and _may_hide_commits(found[sid])}
+    # A plan's copy has another server's files, so it says nothing about this server.
+    own_disks = {sid: disk for sid, disk in disks.items() if disk.kind is not DiskKind.COPIED}
+    return as_found | {sid for sid, disk in own_disks.items() if _may_hide_commits(disk)}
+
+
+def _find_quorum_without_last_logs(found: Mapping[int, Disk], members: RecordedEnsemble) -> frozenset[int]:
+    """Return the servers whose snapshots are past all logs, if they are a quorum.
+
+    A SNAP explains such a snapshot, but some server of every quorum has logged what a SNAP delivers.
+    """
     logged = max((run.last for disk in found.values() for run in disk.runs), default=0)
+    # A zxid with counter 0 is no transaction, so no log has it.
     past = frozenset(
         sid for sid, disk in found.items() if disk.covered_zxid > logged and get_counter(disk.covered_zxid)
     )
-    if recording.members.is_quorum(past):
-        hiding |= past
+    return past if members.is_quorum(past) else frozenset()
+
+
+def _list_unseen_commits(
+    found: Mapping[int, Disk], hiding: set[int], newest: int, former: Iterable[QuorumVerifier]
+) -> Iterator[Doubt]:
+    """Yield a doubt for each configuration whose commits may exist only in missing files, or in those of ``hiding``."""
     complete = {sid for sid, disk in found.items() if disk.runs and disk.kind is not DiskKind.OLDER} - hiding
-    newest = max(disk.last_zxid for disk in (*found.values(), *disks.values()))
     epoch = max((found[sid].current_epoch for sid in complete), default=0)
-    is_log_missing = any(
+    # A write after all logs, or an epoch that no complete disk has joined, shows that those disks are behind.
+    has_later_history = any(
         found[sid].snapshot_end > newest or found[sid].current_epoch > epoch for sid in hiding
     )
-    ahead = tuple(sid for sid, disk in disks.items() if disk.runs and disk.snapshot_end > newest)
-    if ahead and any(
-        disk.files is not disks[ahead[0]].files for sid, disk in disks.items() if sid not in down
-    ):
-        yield Doubt(DoubtKind.DIFFERENT_DATA, ahead, "a snapshot that is ahead of all logs")
     for quorums in former:
         unseen = tuple(sorted(hiding | (quorums.voters - found.keys())))
-        if unseen and (is_log_missing or quorums.contains_quorum(quorums.voters - complete)):
+        # Otherwise every quorum has a complete disk, and so every commit is on one.
+        may_commit_unseen = quorums.contains_quorum(quorums.voters - complete)
+        if unseen and (has_later_history or may_commit_unseen):
             yield Doubt(DoubtKind.UNSEEN_COMMITS, unseen)
 
 
