@@ -34,6 +34,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.replay_plan import History, Link
     from zabcheck.traces.disks.tree_diff import TreeDiff
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
+    from zabcheck.traces.results.replicas import PathDifference
+
+    # By path. The value is ``None`` if the tree lacks the znode.
+    _Stats = Mapping[str, StatPersisted | None]
 
 # These identify the last create, change of data and change of ACL.
 LOGGED_FIELDS = {"czxid", "mzxid", "aversion"}
@@ -51,50 +55,89 @@ def find_incomplete_servers(
     ``ends`` has zxids that are certainly in the ``history``.
     """
     differences = [build_difference(path, trees) for path in diff.paths]
-    parents = {get_parent_path(each.path) for each in differences if each.missing_on}
-    # A missed create also leaves its parent's cversion behind.
-    changed = [
-        each
-        for each in differences
-        if each.missing_on or each.fields != ("cversion",) or each.path not in parents
-    ]
-    # No transaction explains other data under the same Stat.
-    if not changed or any(each.fields and LOGGED_FIELDS.isdisjoint(each.fields) for each in changed):
+    changed = _select_direct_differences(differences)
+    if not changed or not all(map(_can_be_logged, changed)):
         return ()
-    stats = [
-        {
-            each.path: unpack_node(node).stat if (node := trees[group[0]].get(each.path)) else None
-            for each in changed
-        }
-        for group in diff.groups
-    ]
-    created = {path: min(stat.czxid for own in stats if (stat := own[path])) for path in stats[0]}
-    first = min(stat.mzxid for own in stats for stat in own.values() if stat)
-    segments = _select_suffix(history, first, runs)
-    if (changes := _read_changes(created, segments)) is None:
+    # One entry for each group of equal trees.
+    stats = [_read_stats(trees[group[0]], changed) for group in diff.groups]
+    if (changes := _read_explaining_changes(stats, history, runs)) is None:
         return ()
     logged, writes = changes
-    # A write that these logs lack is from another history, or from a part of this one that a disk has lost.
-    versions = {(path, stat.mzxid) for own in stats for path, stat in own.items() if stat}
-    if segments and any(zxid >= segments[0].first for _, zxid in versions - writes):
-        return ()
-    is_all_logged = all(
-        each.path in logged and logged[each.path].keys() >= {*each.fields} & LOGGED_FIELDS for each in changed
-    )
-    is_only_missing = not any(each.fields for each in differences)
-    is_right = [
-        all(_agrees(own[path], fields) for path, fields in logged.items())
-        and (
-            is_all_logged
-            or (is_only_missing and all(_has_applied_creates(tree, own) for tree in trees.values()))
-        )
-        for own in stats
+    right = [
+        group
+        for group, own in zip(diff.groups, stats, strict=True)
+        if _is_confirmed(own, logged, trees, differences)
     ]
-    if is_right.count(True) != 1:
+    if len(right) != 1:
         return ()
-    wrong = sorted(trees.keys() - diff.groups[is_right.index(True)])
+    wrong = sorted(trees.keys() - right[0])
+    # One disk can show a wrong end of an epoch. A write after its confirmed end may have been discarded, not missed.
     missed = {zxid for _, zxid in writes}
-    return tuple(wrong) if all(has_reached(trees[sid], missed, ends) for sid in wrong) else ()
+    are_writes_committed = all(has_reached(trees[sid], missed, ends) for sid in wrong)
+    return tuple(wrong) if are_writes_committed else ()
+
+
+def _select_direct_differences(differences: Sequence[PathDifference]) -> list[PathDifference]:
+    """Return the differences without those that follow from another: a missed create leaves a cversion behind."""
+    parents = {get_parent_path(each.path) for each in differences if each.missing_on}
+
+    def follows_from_child(each: PathDifference) -> bool:
+        return each.path in parents and each.fields == ("cversion",) and not each.missing_on
+
+    return [each for each in differences if not follows_from_child(each)]
+
+
+def _can_be_logged(difference: PathDifference) -> bool:
+    """Return whether a transaction may explain the difference. None explains other data under the same Stat."""
+    return not difference.fields or not LOGGED_FIELDS.isdisjoint(difference.fields)
+
+
+def _read_stats(tree: Mapping[str, bytes], differences: Iterable[PathDifference]) -> _Stats:
+    return {
+        each.path: unpack_node(node).stat if (node := tree.get(each.path)) else None for each in differences
+    }
+
+
+def _read_explaining_changes(
+    stats: Sequence[_Stats], history: History, runs: Sequence[LogRun]
+) -> tuple[dict[str, dict[str, int]], set[tuple[str, int]]] | None:
+    """Return `_read_changes` since the oldest version in ``stats``, or ``None`` if the logs lack one of them."""
+    versions = [(path, stat) for own in stats for path, stat in own.items() if stat]
+    created: dict[str, int] = {}
+    for path, stat in versions:
+        created[path] = min(stat.czxid, created.get(path, stat.czxid))
+    segments = _select_suffix(history, min(stat.mzxid for _, stat in versions), runs)
+    changes = _read_changes(created, segments)
+    if changes is None or not segments:
+        return changes
+    _, writes = changes
+    # A write that these logs lack is from another history, or from a part of this one that a disk has lost.
+    has_unlogged_write = any(
+        stat.mzxid >= segments[0].first and (path, stat.mzxid) not in writes for path, stat in versions
+    )
+    return None if has_unlogged_write else changes
+
+
+def _is_confirmed(
+    stats: _Stats,
+    logged: Mapping[str, Mapping[str, int]],
+    trees: Mapping[int, Mapping[str, bytes]],
+    differences: Sequence[PathDifference],
+) -> bool:
+    """Return whether the evidence shows, for every difference, that the tree with these ``stats`` is right."""
+    agrees_with_logs = all(_agrees(stats[path], fields) for path, fields in logged.items())
+    if not agrees_with_logs:
+        return False
+    is_all_logged = all(
+        each.path in logged and logged[each.path].keys() >= LOGGED_FIELDS.intersection(each.fields)
+        for each in differences
+        if each.path in stats
+    )
+    if is_all_logged:
+        return True
+    # Without the logs, a parent's pzxid can still show a lost create. Nothing shows a lost change of a field.
+    is_only_missing = not any(each.fields for each in differences)
+    return is_only_missing and all(_has_applied_creates(tree, stats) for tree in trees.values())
 
 
 def has_reached(tree: Mapping[str, bytes], zxids: Iterable[int], ends: Collection[int]) -> bool:
@@ -138,7 +181,7 @@ def _shows_lost_child(tree: Mapping[str, bytes], path: str, stat: StatPersisted)
     return parent is not None and unpack_node(parent).stat.pzxid == stat.czxid and not stat.ephemeral_owner
 
 
-def _has_applied_creates(tree: Mapping[str, bytes], stats: Mapping[str, StatPersisted | None]) -> bool:
+def _has_applied_creates(tree: Mapping[str, bytes], stats: _Stats) -> bool:
     """Return whether all the znodes exist, and each parent that lacks some in ``tree`` shows a lost child."""
     is_proven: dict[str, bool] = {}
     for path, stat in stats.items():
