@@ -22,9 +22,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.gaps import EvidenceGaps
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.history.warnings import WarningHistory
+    from zabcheck.traces.incidents.intervals import StateChange
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import Incident
-    from zabcheck.traces.results.timeline import LeaderlessInterval, WarningBurst
+    from zabcheck.traces.results.timeline import LeaderlessInterval, SymptomSummary, WarningBurst
 
 # A warning is listed with an interval that starts at most this long after it.
 LOOKBACK_SECONDS = 30.0
@@ -42,58 +43,106 @@ def build_timeline(
     logged = sorted(sid for sid, history in histories.items() if history.clock_offsets)
     if not logged:
         return None
-    out = set(incident.out if incident else ())
-
-    def rank(group: Mapping[int, float]) -> tuple[int, bool, int]:
-        served = sum(period.state is State.SERVING for sid in group for period in histories[sid].periods)
-        return len(group), not out.isdisjoint(group), served
-
     # By sid: seconds ahead of the reference clock, which is that of the group's first server.
-    offsets = max((histories[sid].clock_offsets for sid in logged), key=rank)
-    # A log at WARN level shows the end of a role but not the next one.
+    offsets = _select_aligned_group(histories, logged, incident)
+    reference = min(offsets)
     changes = {
         sid: list_state_changes(histories[sid], offsets[sid])
         for sid in sorted(offsets)
-        if histories[sid].find_last(Looking, RoleTaken, Activated)
+        if _logs_roles(histories[sid])
     }
+    horizon = _find_horizon(histories, changes)
+    end = max((histories[sid].log_end_time or 0) - offsets[sid] for sid in offsets)
+    intervals = _list_intervals(changes, members, incident, horizon, end)
+    bursts, symptoms = _merge_warnings(warnings, offsets)
+    aligned_bursts = (burst for burst in bursts if burst.server in offsets)
+    return IncidentTimeline(
+        reference=reference,
+        clocks=tuple(ServerClock(sid, offsets.get(sid), _overlaps(gaps, sid, reference)) for sid in logged),
+        intervals=tuple(attach_warnings(intervals, aligned_bursts)),
+        symptoms=symptoms,
+        bursts=bursts,
+        serving=tuple(_list_serving_periods(changes, incident)),
+        is_truncated=horizon is not None or any(log.is_truncated for log in warnings.values()),
+    )
+
+
+def _select_aligned_group(
+    histories: Mapping[int, ServerHistory], logged: Iterable[int], incident: Incident | None
+) -> Mapping[int, float]:
+    """Return the clock offsets of the largest group. Among equals, prefer the one that shows more of the incident."""
+    out = set(incident.out if incident else ())
+
+    def rank(group: Mapping[int, float]) -> tuple[int, bool, int]:
+        has_unavailable_server = not out.isdisjoint(group)
+        served = sum(period.state is State.SERVING for sid in group for period in histories[sid].periods)
+        return len(group), has_unavailable_server, served
+
+    return max((histories[sid].clock_offsets for sid in logged), key=rank)
+
+
+def _logs_roles(history: ServerHistory) -> bool:
+    """Return whether the log shows when roles begin. One at WARN level shows the end of a role but not the next."""
+    return history.find_last(Looking, RoleTaken, Activated) is not None
+
+
+def _find_horizon(
+    histories: Mapping[int, ServerHistory], changes: Mapping[int, Sequence[StateChange]]
+) -> float | None:
+    """Return the time before which the periods of some server were dropped, if any were."""
+
+    def has_dropped_periods(sid: int) -> bool:
+        # Only the initial period starts without an event.
+        return histories[sid].periods[0].start is not None
+
+    return max(
+        (kept[0].time for sid, kept in changes.items() if kept and has_dropped_periods(sid)), default=None
+    )
+
+
+def _list_intervals(
+    changes: Mapping[int, Sequence[StateChange]],
+    members: RecordedEnsemble,
+    incident: Incident | None,
+    horizon: float | None,
+    end: float,
+) -> list[LeaderlessInterval]:
+    """Return the intervals without a leader, up to the ``end`` of the logs, which is not positive if unknown."""
     finder = IntervalFinder(members)
     for change in heapq.merge(*changes.values(), key=lambda change: change.time):
         finder.apply(change)
     # A last interval that is no outage is the shutdown of the ensemble.
-    end = max((histories[sid].log_end_time or 0) - offsets[sid] for sid in offsets)
     if incident and incident.is_outage and end > 0:
         finder.end_in_outage(incident.outage_start or end, end)
-    # Before this time, the periods of some server were dropped.
-    horizon = max(
-        (kept[0].time for sid, kept in changes.items() if kept and histories[sid].periods[0].start),
-        default=None,
-    )
-    intervals = [
-        item for item in finder.intervals if horizon is None or item.start > horizon or item.is_ongoing
-    ]
-    # A server that still serves may have logged nothing for a long time.
-    for sid in changes.keys() & ((incident.leader, *incident.followers) if incident else ()):
-        changes[sid][-1:] = [change._replace(end=math.inf) for change in changes[sid][-1:]]
+    if horizon is None:
+        return finder.intervals
+    # A dropped period may have had a leader. But an outage always has its ongoing interval.
+    return [interval for interval in finder.intervals if interval.start > horizon or interval.is_ongoing]
+
+
+def _list_serving_periods(
+    changes: Mapping[int, Sequence[StateChange]], incident: Incident | None
+) -> Iterator[ServingPeriod]:
+    still_serving = (incident.leader, *incident.followers) if incident else ()
+    for sid, own in changes.items():
+        for index, change in enumerate(own):
+            if change.period.state is State.SERVING:
+                # A server that still serves may have logged nothing for a long time.
+                is_ongoing = sid in still_serving and index == len(own) - 1
+                end = math.inf if is_ongoing else change.end
+                yield ServingPeriod(sid, change.period.role == "leading", change.time, end)
+
+
+def _merge_warnings(
+    warnings: Mapping[int, WarningHistory], offsets: Mapping[int, float]
+) -> tuple[tuple[WarningBurst, ...], tuple[SymptomSummary, ...]]:
+    """Return the bursts by time and the totals by severity. A server without an offset keeps its own clock."""
     logs = [(warnings[sid], offsets.get(sid, 0)) for sid in sorted(warnings)]
-    bursts = sorted(
-        (burst for log, offset in logs for burst in log.list_bursts(offset)), key=lambda burst: burst.start
-    )
-    symptoms = (total for log, offset in logs for total in log.summarize(offset))
-    return IncidentTimeline(
-        reference=min(offsets),
-        clocks=tuple(
-            ServerClock(sid, offsets.get(sid), _overlaps(gaps, sid, min(offsets))) for sid in logged
-        ),
-        intervals=tuple(attach_warnings(intervals, (burst for burst in bursts if burst.server in offsets))),
-        symptoms=tuple(sorted(symptoms, key=lambda total: (SEVERITY_RANK[total.symptom], -total.count))),
-        bursts=tuple(bursts),
-        serving=tuple(
-            ServingPeriod(sid, change.period.role == "leading", change.time, change.end)
-            for sid, kept in changes.items()
-            for change in kept
-            if change.period.state is State.SERVING
-        ),
-        is_truncated=horizon is not None or any(log.is_truncated for log, _ in logs),
+    bursts = (burst for log, offset in logs for burst in log.list_bursts(offset))
+    totals = (total for log, offset in logs for total in log.summarize(offset))
+    return (
+        tuple(sorted(bursts, key=lambda burst: burst.start)),
+        tuple(sorted(totals, key=lambda total: (SEVERITY_RANK[total.symptom], -total.count))),
     )
 
 
