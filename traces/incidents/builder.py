@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.quorums import Majority
 from zabcheck.traces.event import LearnerCame, Started
@@ -36,10 +36,12 @@ from zabcheck.traces.results.incident import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.incident import ReportedError
     from zabcheck.traces.results.inventory import ServerInventory
 
 
@@ -127,6 +129,26 @@ def _add_standalone_servers(
     return replace(incident, split_brain=split)
 
 
+class _Failures(NamedTuple):
+    """The servers that do not serve at the end of the logs."""
+
+    unavailable: dict[int, ServerHistory]  # according to their own logs, they cannot start or cannot join
+    errors: tuple[ReportedError, ...]  # of those servers
+    down: set[int]  # those servers, and the ones that other evidence shows not to run
+
+
+class _Service(NamedTuple):
+    """Whether the ensemble serves at the end of the logs, and under which leader."""
+
+    leader: int | None
+    is_outage: bool
+    groups: list[LeaderGroup]
+    group: LeaderGroup | None  # that of the leader, if the logs show its quorum
+    served: list[ServerHistory]  # these have served since their start, and may still do so
+    down: set[int]  # `_Failures.down` and, without a leader, the unreachable servers
+    remaining: frozenset[int]  # the voters that may take part in a quorum
+
+
 def _build_ensemble_incident(
     histories: Mapping[int, ServerHistory],
     members: RecordedEnsemble,
@@ -135,135 +157,206 @@ def _build_ensemble_incident(
     standalone: Collection[int],
 ) -> Incident:
     """Return the incident of the servers that do not run standalone."""
-    removed = {sid for sid, history in histories.items() if inventory.is_removed(sid, history.log_end_time)}
-    unavailable = {
-        sid: history
-        for sid, history in histories.items()
-        if sid not in removed
-        and is_unavailable(history, histories, members, inventory)
-        and not _rejoined_after_log(history, histories)
-        and not _stopped_before_election_ended(history, histories)
-    }
-    unresponsive = {sid for sid, history in histories.items() if history.is_down}
-    errors = tuple(
-        error
-        for _, history in sorted(unavailable.items())
-        for error in report_errors(history, history.errors)
+    failures = _find_failures(histories, members, inventory)
+    unknown = _explain_unknown_states(histories, failures.down, members)
+    service = _find_service(histories, members, failures, unknown.keys(), standalone)
+    leader = service.leader
+    without_evidence = inventory.supplied - {*histories, *disk_zxids, *standalone, *service.down}
+    unknown |= dict.fromkeys(without_evidence, UnknownStateReason.NO_EVIDENCE)
+    unknown |= dict.fromkeys(_list_servers_with_unlogged_roles(service), UnknownStateReason.NO_ROLE_LOGGED)
+    vouched = _select_vouched_servers(unknown, leader, histories, members)
+    split_brain = find_rival_leaders(service.groups, histories, members, inventory)
+    if not split_brain:
+        earlier_groups = _list_servers_of_other_leaders(service, members)
+        unknown |= dict.fromkeys(histories.keys() & earlier_groups, UnknownStateReason.OTHER_LEADER)
+    following = [history for history in service.served if _follows(history, leader)]
+    followers = ({history.server for history in following} | vouched) - {leader}
+    departed = _find_departures(histories, leader, members)
+    outage_start = None
+    if service.is_outage:
+        outage_start = _find_quorum_loss_time(failures.unavailable, service.down, members)
+    return Incident(
+        leader=leader,
+        is_outage=service.is_outage,
+        since=format_log_time(outage_start if service.is_outage else _find_service_start(following, leader)),
+        outage_start=outage_start,
+        followers=tuple(sorted(followers - departed.keys())),
+        parted=tuple((sid, departed[sid]) for sid in sorted(followers & departed.keys())),
+        voters=members.voters,
+        needed=len(members.voters) // 2 + 1 if isinstance(members.quorums, Majority) else 0,
+        left=tuple(sorted(service.remaining | _find_stuck_voters(failures, members))),
+        out=tuple(sorted(failures.unavailable)),
+        complaints=failures.errors,
+        loss=None if split_brain else find_only_copy(histories, service.group, disk_zxids),
+        anonymous=inventory.anonymous,
+        absent=_list_absent_servers(service, followers, split_brain),
+        unaccounted=tuple(UnaccountedServer(sid, unknown[sid]) for sid in sorted(unknown.keys() - vouched)),
+        split_brain=split_brain,
+        observers=tuple(sorted(_select_observers(following) - departed.keys())),
     )
-    down = {*unavailable, *unresponsive, *removed} | {
-        sid for history in unavailable.values() for sid in find_stopped_peers(history, histories, inventory)
-    }
-    unknown = {
+
+
+def _find_failures(
+    histories: Mapping[int, ServerHistory], members: RecordedEnsemble, inventory: ServerInventory
+) -> _Failures:
+    # A server that was removed from the ensemble is expected to stop.
+    removed = {sid for sid, history in histories.items() if inventory.is_removed(sid, history.log_end_time)}
+
+    def has_failed(history: ServerHistory) -> bool:
+        return (
+            is_unavailable(history, histories, members, inventory)
+            and not _rejoined_after_log(history, histories)
+            and not _stopped_before_election_ended(history, histories)
+        )
+
+    unavailable = {sid: each for sid, each in histories.items() if sid not in removed and has_failed(each)}
+    errors = (error for _, each in sorted(unavailable.items()) for error in report_errors(each, each.errors))
+    refusing = (
+        sid for each in unavailable.values() for sid in find_stopped_peers(each, histories, inventory)
+    )
+    return _Failures(
+        unavailable, tuple(errors), {*unavailable, *_find_unresponsive(histories), *removed, *refusing}
+    )
+
+
+def _find_unresponsive(histories: Mapping[int, ServerHistory]) -> set[int]:
+    return {sid for sid, history in histories.items() if history.is_down}
+
+
+def _explain_unknown_states(
+    histories: Mapping[int, ServerHistory], down: Collection[int], members: RecordedEnsemble
+) -> dict[int, UnknownStateReason]:
+    return {
         sid: reason
         for sid, history in histories.items()
         if sid not in down and (reason := explain_unknown_state(history, members))
     }
-    served = [
-        history
-        for sid, history in histories.items()
-        if history.has_served_since_start and sid not in {*down, *unknown}
-    ]
+
+
+def _find_service(
+    histories: Mapping[int, ServerHistory],
+    members: RecordedEnsemble,
+    failures: _Failures,
+    unknown: Collection[int],
+    standalone: Collection[int],
+) -> _Service:
+    """Return the leader or the outage. If the evidence shows neither, the result has neither."""
+    down = failures.down
+    excluded = {*down, *unknown}
+    served = [each for sid, each in histories.items() if each.has_served_since_start and sid not in excluded]
     groups = find_leader_groups(histories, down, members)
     leader = select_leader(groups, served, histories)
     group = next((group for group in groups if group.leader.server == leader), None)
     if leader is None:
-        unreached = {error.to for error in errors if error.about == "reach"}
-        down |= {sid for sid in unreached if sid is not None and sid not in histories}
+        down = down | _find_unreached_without_history(failures.errors, histories)
     remaining = frozenset(members.voters) - down - set(standalone)
-    # One of two voters may serve with an oracle, or with a third voter that no file names.
-    is_outage = (
-        group is None
-        and not {*unavailable, *unresponsive}.isdisjoint(members.voters)
-        and not (members.is_quorum(remaining) or (remaining and members.may_use_oracle))
-    )
+    # An outage needs a voter whose own log or probe shows a failure. Logs that merely end may show a shutdown.
+    failed = {*failures.unavailable, *_find_unresponsive(histories)}
+    has_failed_voter = not failed.isdisjoint(members.voters)
+    is_outage = group is None and has_failed_voter and not _may_have_quorum(remaining, members)
+    # The logs of followers can still name a leader that is down, or that has lost its quorum.
     if is_outage or leader in down:
         leader, served = None, []
-    following = [
-        history
-        for history in served
-        if leader is not None
-        and (
-            history.last_served.leader == leader
-            or (history.last_served.leader is None and history.is_serving)
-        )
-    ]
-    departed = (
-        find_departed_learners(histories[leader], members)
-        if leader is not None and leader in histories
-        else {}
-    )
-    # A dated probe that is not superseded is later than the disconnection.
-    departed = {
-        sid: time
-        for sid, time in departed.items()
-        if not (sid in histories and (probe := histories[sid].probe) and probe.time is not None)
-    }
-    since = min(
-        (
-            time
-            for history in [each for each in following if each.server == leader and each.last_served.time]
-            or following
-            if (time := history.to_reference_time(history.last_served.time)) is not None
-        ),
-        default=None,
-    )
-    running = {
-        history.server for history in unavailable.values() if not (history.is_stopped or history.is_down)
-    }
-    unknown |= dict.fromkeys(
-        inventory.supplied - histories.keys() - disk_zxids.keys() - set(standalone) - down,
-        UnknownStateReason.NO_EVIDENCE,
-    )
-    if leader is None and not is_outage:
-        unknown |= {
-            history.server: UnknownStateReason.NO_ROLE_LOGGED
-            for history in served
-            if not (history.logs_info or history.reported_mode)
-        }
-    vouched = {
+    return _Service(leader, is_outage, groups, group, served, down, remaining)
+
+
+def _find_unreached_without_history(errors: Iterable[ReportedError], sids: Collection[int]) -> set[int]:
+    """Return the servers that could not be reached, except the ``sids``, whose own evidence takes precedence."""
+    unreached = {error.to for error in errors if error.about == "reach" and error.to is not None}
+    return unreached.difference(sids)
+
+
+def _may_have_quorum(voters: frozenset[int], members: RecordedEnsemble) -> bool:
+    # One of two voters may serve with an oracle, or with a third voter that no file names.
+    return members.is_quorum(voters) or (bool(voters) and members.may_use_oracle)
+
+
+def _list_servers_with_unlogged_roles(service: _Service) -> list[int]:
+    """Return the servers that could have taken a role without a sign, if there is neither a leader nor an outage."""
+    if service.leader is not None or service.is_outage:
+        return []
+    # Roles are logged at INFO level.
+    return [history.server for history in service.served if not (history.logs_info or history.reported_mode)]
+
+
+def _select_vouched_servers(
+    unknown: Mapping[int, UnknownStateReason],
+    leader: int | None,
+    histories: Mapping[int, ServerHistory],
+    members: RecordedEnsemble,
+) -> set[int]:
+    """Return those of `_find_vouched_servers` whose own logs leave no doubt that only they could remove."""
+    return {
         sid
         for sid in _find_vouched_servers(unknown, leader, histories)
         if not (sid in histories and needs_own_evidence(histories[sid], members))
     }
-    split_brain = find_rival_leaders(groups, histories, members, inventory)
+
+
+def _list_servers_of_other_leaders(service: _Service, members: RecordedEnsemble) -> list[int]:
+    """Return the servers of each quorum that shares none with the leader's, and so may still serve.
+
+    Quorums of one list intersect, so only another list lets an earlier leader keep its own. Servers that have not
+    loaded a longer static list can do so without logging a line.
+    """
+    are_lists_static = not members.config_history
+    if service.group is None or not are_lists_static:
+        return []
+    return [
+        sid for other in service.groups if other.sids.isdisjoint(service.group.sids) for sid in other.sids
+    ]
+
+
+def _follows(history: ServerHistory, leader: int | None) -> bool:
+    """Return whether the server last served under the leader, or as that leader."""
+    if leader is None:
+        return False
+    # A probe or an excerpt may show that a server serves, but not under whom.
+    serves_unnamed_leader = history.last_served.leader is None and history.is_serving
+    return history.last_served.leader == leader or serves_unnamed_leader
+
+
+def _find_departures(
+    histories: Mapping[int, ServerHistory], leader: int | None, members: RecordedEnsemble
+) -> dict[int, str]:
+    """Return the learners that the leader has lost, with the times on the reference clock."""
+    if leader is None or leader not in histories:
+        return {}
+    # A dated probe that is not superseded is later than the disconnection.
+    probed_later = {sid for sid, each in histories.items() if each.probe and each.probe.time is not None}
+    return {
+        sid: format_log_time(histories[leader].to_reference_time(time))
+        for sid, time in find_departed_learners(histories[leader], members).items()
+        if sid not in probed_later
+    }
+
+
+def _find_service_start(following: Sequence[ServerHistory], leader: int | None) -> float | None:
+    """Return the time at which the leader began to serve, according to its own log or else to its first learner's."""
+    own = [history for history in following if history.server == leader and history.last_served.time]
+    times = (history.to_reference_time(history.last_served.time) for history in own or following)
+    return min((time for time in times if time is not None), default=None)
+
+
+def _find_stuck_voters(failures: _Failures, members: RecordedEnsemble) -> set[int]:
+    """Return the voters that cannot join, but whose processes may still run."""
+    running = {sid for sid, each in failures.unavailable.items() if not (each.is_stopped or each.is_down)}
+    return running.intersection(members.voters)
+
+
+def _list_absent_servers(
+    service: _Service, followers: set[int], split_brain: SplitBrain | None
+) -> tuple[int, ...]:
+    """Return the servers that last served under an earlier leader. Those of a split brain are reported with it."""
+    if service.leader is None:
+        return ()
     rivals = {sid for head, others in (split_brain.groups if split_brain else ()) for sid in (head, *others)}
-    # Quorums of one list intersect, so only another list lets an earlier leader keep its own.
-    for other in groups:
-        if group and other.sids.isdisjoint(group.sids) and not (split_brain or members.config_history):
-            unknown |= dict.fromkeys(other.sids & histories.keys(), UnknownStateReason.OTHER_LEADER)
-    followers = ({history.server for history in following} | vouched) - {leader}
-    outage_start = _find_quorum_loss_time(unavailable, down, members) if is_outage else None
-    return Incident(
-        leader=leader,
-        is_outage=is_outage,
-        since=format_log_time(outage_start if is_outage else since),
-        outage_start=outage_start,
-        followers=tuple(sorted(followers - departed.keys())),
-        parted=tuple(
-            (sid, format_log_time(histories[leader or 0].to_reference_time(departed[sid])))
-            for sid in sorted(followers & departed.keys())
-        ),
-        voters=members.voters,
-        needed=len(members.voters) // 2 + 1 if isinstance(members.quorums, Majority) else 0,
-        left=tuple(sorted(remaining | (running & set(members.voters)))),
-        out=tuple(sorted(unavailable)),
-        complaints=errors,
-        loss=None if split_brain else find_only_copy(histories, group, disk_zxids),
-        anonymous=inventory.anonymous,
-        absent=tuple(sorted({history.server for history in served} - followers - rivals - {leader}))
-        if leader is not None
-        else (),
-        unaccounted=tuple(
-            UnaccountedServer(sid, reason) for sid, reason in sorted(unknown.items()) if sid not in vouched
-        ),
-        split_brain=split_brain,
-        observers=tuple(
-            sorted(
-                {history.server for history in following if history.last_role == "observing"}
-                - departed.keys()
-            )
-        ),
-    )
+    served = {history.server for history in service.served}
+    return tuple(sorted(served - followers - rivals - {service.leader}))
+
+
+def _select_observers(histories: Iterable[ServerHistory]) -> set[int]:
+    return {history.server for history in histories if history.last_role == "observing"}
 
 
 def _rejoined_after_log(history: ServerHistory, histories: Mapping[int, ServerHistory]) -> bool:
