@@ -7,7 +7,7 @@ disk was replaced by an older one, or files were lost or damaged. A server's own
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -16,6 +16,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import (
     Activated,
     Alarm,
+    Damaged,
     ElectionBegan,
     EpochSet,
     FirstProposal,
@@ -38,6 +39,8 @@ from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.symptoms import Impact, select_symptoms
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from zabcheck.traces.event import Base
 
 # ZooKeeper warns about a sync that takes longer.
@@ -84,9 +87,10 @@ class DiskState(Struct, frozen=True):
     @property
     def durable_zxid(self) -> int:
         """The last zxid that some disk must have had. A new log file follows one that has the preceding zxid."""
-        return max(
-            self.synced_zxid, int(self.opened.zxid) - (not self.outlived_opening) if self.opened else 0
-        )
+        if self.opened is None:
+            return self.synced_zxid
+        first_zxid = int(self.opened.zxid)
+        return max(self.synced_zxid, first_zxid if self.outlived_opening else first_zxid - 1)
 
 
 def update_disk(disk: DiskState, event: Base) -> DiskState:
@@ -94,69 +98,121 @@ def update_disk(disk: DiskState, event: Base) -> DiskState:
     if isinstance(event, ZXID_EVENTS) and not is_unset(event.zxid):
         zxid = max(disk.last_zxid, int(event.zxid))
         disk = replace(disk, last_zxid=zxid, epoch=max(disk.epoch, get_epoch(zxid)))
-    if disk.opened and not (disk.outlived_opening or disk.unconfirmed_start or isinstance(event, Started)):
-        disk = replace(disk, outlived_opening=(event.wall or 0) - (disk.opened.wall or 0) > SYNC_SECONDS)
+    if disk.opened and not disk.outlived_opening and _outlives_opening(disk, disk.opened, event):
+        disk = replace(disk, outlived_opening=True)
     if disk.rewritten_zxid and isinstance(event, AFTER_SNAPSHOT_EVENTS):
         disk = replace(disk, rewritten_zxid=0)
-    match event:
-        case Notified():
-            # A vote for another server carries that server's epoch.
-            is_own = event.sender == event.server == event.leader and event.state == "looking"
-            disk = _check_vote(disk, event) if is_own and not is_unset(event.epoch) else disk
-        case Started():
-            old = replace(disk, unconfirmed_start=None, replacements=())
-            disk = replace(disk, unconfirmed_start=(event, old), election_zxid=None, error=None)
-            disk = replace(disk, sync=None, is_logging=False, has_failed_write=False, skipped_zxid=0)
-        case Missing():
-            disk = replace(_forget_syncs(disk), election_zxid=None, may_have_more=True, error=None)
-        case Looking():
-            disk = replace(disk, election_zxid=None)
-        case Loaded() if not is_unset(event.zxid):
-            disk = _load(disk, int(event.zxid))
-        case ElectionBegan():
-            disk = _begin_election(disk, event)
-        case RoleTaken():
-            disk = replace(disk, may_have_more=True, unconfirmed_start=None)
-        case EpochSet() if event.epoch == 0 < disk.epoch:
-            disk = _replace_disk(disk, 0, 0)
-        case EpochSet():
-            disk = replace(disk, epoch=max(disk.epoch, int(event.epoch)))
-        case Activated():
-            epoch = max(disk.epoch, int(event.epoch))
-            disk = replace(disk, epoch=epoch, persisted_epoch=epoch, election_zxid=None, is_logging=True)
-        case SyncReceived():
-            disk = replace(disk if event.mode == "diff" else _forget_syncs(disk), sync=event)
-        case UptodateReceived():
-            stored = int(disk.sync.zxid) if disk.sync and disk.sync.mode == "snap" else 0
-            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, disk.epoch), is_logging=True)
-            disk = replace(disk, synced_zxid=max(disk.synced_zxid, stored))
-            # A reconfiguration can make a follower the leader without another election.
-            disk = replace(disk, received_zxid=stored or disk.received_zxid, election_zxid=None)
-        case SnapshotTaken() if event.zxid == disk.election_zxid and not (disk.sync or disk.is_logging):
-            disk = replace(disk, rewritten_zxid=int(event.zxid))
-        case Alarm(what="invalid snapshot"):
-            disk = replace(disk, skipped_zxid=max(disk.skipped_zxid, int(event.zxid or 0)))
-        case FirstProposal():
-            disk = replace(disk, persisted_epoch=max(disk.persisted_epoch, get_epoch(event.zxid)))
-        case LogFileOpened():
-            # A server syncs a file before it closes it.
-            closed = int(disk.opened.zxid) if disk.opened and disk.opened.zxid < event.zxid else 0
-            disk = replace(disk, synced_zxid=max(disk.synced_zxid, closed * (not disk.has_failed_write)))
-            disk = replace(
-                disk, opened=event, file_count=disk.file_count + 1, outlived_opening=False, error=None
-            )
-        case Warned() if event.symptom in DISK_SYMPTOMS:
-            disk = replace(disk, opened=None, has_failed_write=True, error=event)
-        case Alarm(what="log thread died"):
-            disk = replace(disk, opened=None, has_failed_write=True)
-    return disk
+    handler = _HANDLERS.get(type(event))
+    return handler(disk, event) if handler else disk
+
+
+def _outlives_opening(disk: DiskState, opened: LogFileOpened, event: Base) -> bool:
+    """Return whether the event shows that the process had the time to sync the log file that it opened."""
+    is_later_process = disk.unconfirmed_start is not None or isinstance(event, Started)
+    return not is_later_process and (event.wall or 0) - (opened.wall or 0) > SYNC_SECONDS
+
+
+def _on_notified(disk: DiskState, event: Notified) -> DiskState:
+    # A vote for another server carries that server's epoch.
+    is_own_vote = event.sender == event.server == event.leader and event.state == "looking"
+    return _check_vote(disk, event) if is_own_vote and not is_unset(event.epoch) else disk
+
+
+def _on_started(disk: DiskState, event: Started) -> DiskState:
+    """Forget the state of the previous process. The new one may have another disk, so keep that state to compare."""
+    old = replace(disk, unconfirmed_start=None, replacements=())
+    disk = replace(disk, unconfirmed_start=(event, old), election_zxid=None, error=None)
+    return replace(disk, sync=None, is_logging=False, has_failed_write=False, skipped_zxid=0)
+
+
+def _on_missing(disk: DiskState, _event: Missing) -> DiskState:
+    """Forget what the missing lines may have changed: they may hide a TRUNC, a role, or a later write."""
+    return replace(_forget_syncs(disk), election_zxid=None, may_have_more=True, error=None)
+
+
+def _on_looking(disk: DiskState, _event: Looking) -> DiskState:
+    return replace(disk, election_zxid=None)
+
+
+def _on_loaded(disk: DiskState, event: Loaded) -> DiskState:
+    return disk if is_unset(event.zxid) else _load(disk, int(event.zxid))
+
+
+def _on_role_taken(disk: DiskState, _event: RoleTaken) -> DiskState:
+    """Stop waiting for the first vote: in a role, the server receives data that its disk did not have at the start."""
+    return replace(disk, may_have_more=True, unconfirmed_start=None)
+
+
+def _on_epoch_set(disk: DiskState, event: EpochSet) -> DiskState:
+    # No leader has epoch 0. A server writes it only if it finds neither the epoch file nor any data.
+    has_lost_epoch = event.epoch == 0 and disk.epoch > 0
+    if has_lost_epoch:
+        return _replace_disk(disk, 0, 0)
+    return replace(disk, epoch=max(disk.epoch, int(event.epoch)))
+
+
+def _on_activated(disk: DiskState, event: Activated) -> DiskState:
+    epoch = max(disk.epoch, int(event.epoch))
+    return replace(disk, epoch=epoch, persisted_epoch=epoch, election_zxid=None, is_logging=True)
+
+
+def _on_sync_received(disk: DiskState, event: SyncReceived) -> DiskState:
+    # After TRUNC or SNAP, a server may rightly have less than it had synced.
+    may_shorten_history = event.mode != "diff"
+    return replace(_forget_syncs(disk) if may_shorten_history else disk, sync=event)
+
+
+def _on_uptodate_received(disk: DiskState, _event: UptodateReceived) -> DiskState:
+    """Record the epoch and the snapshot of a SNAP, which a learner has stored by the time that it serves."""
+    stored = int(disk.sync.zxid) if disk.sync and disk.sync.mode == "snap" else 0
+    return replace(
+        disk,
+        persisted_epoch=max(disk.persisted_epoch, disk.epoch),
+        is_logging=True,
+        synced_zxid=max(disk.synced_zxid, stored),
+        received_zxid=stored or disk.received_zxid,
+        # A reconfiguration can make a follower the leader without another election.
+        election_zxid=None,
+    )
+
+
+def _on_snapshot_taken(disk: DiskState, event: SnapshotTaken) -> DiskState:
+    # Only a new leader writes a snapshot at the zxid of its vote, without a synchronization and before it serves.
+    is_from_new_leader = event.zxid == disk.election_zxid and not (disk.sync or disk.is_logging)
+    return replace(disk, rewritten_zxid=int(event.zxid)) if is_from_new_leader else disk
+
+
+def _on_first_proposal(disk: DiskState, event: FirstProposal) -> DiskState:
+    return replace(disk, persisted_epoch=max(disk.persisted_epoch, get_epoch(event.zxid)))
+
+
+def _on_log_file_opened(disk: DiskState, event: LogFileOpened) -> DiskState:
+    # A server syncs a file before it closes it, unless a write has failed.
+    if disk.opened and disk.opened.zxid < event.zxid and not disk.has_failed_write:
+        disk = replace(disk, synced_zxid=max(disk.synced_zxid, int(disk.opened.zxid)))
+    return replace(disk, opened=event, file_count=disk.file_count + 1, outlived_opening=False, error=None)
+
+
+def _on_warned(disk: DiskState, event: Warned) -> DiskState:
+    return replace(_record_failed_write(disk), error=event) if event.symptom in DISK_SYMPTOMS else disk
+
+
+def _on_alarm(disk: DiskState, event: Alarm) -> DiskState:
+    if event.what == "invalid snapshot":
+        return replace(disk, skipped_zxid=max(disk.skipped_zxid, int(event.zxid or 0)))
+    return _record_failed_write(disk) if event.what == "log thread died" else disk
+
+
+def _record_failed_write(disk: DiskState) -> DiskState:
+    """Forget the newest log file, whose first record may never be synced."""
+    return replace(disk, opened=None, has_failed_write=True)
 
 
 def _forget_syncs(disk: DiskState) -> DiskState:
     return replace(disk, synced_zxid=0, opened=None, sync=None, is_logging=False)
 
 
-def _begin_election(disk: DiskState, event: ElectionBegan) -> DiskState:
+def _on_election_began(disk: DiskState, event: ElectionBegan) -> DiskState:
     """Record the zxid of the server's vote.
 
     A server that stops serving syncs the proposals that it has queued. Some releases only apply those of a DIFF.
@@ -214,3 +270,24 @@ def _replace_disk(disk: DiskState, zxid: int, epoch: int, *, is_evident: bool = 
     replacement = Replacement(start, old, zxid, is_evident, disk.skipped_zxid)
     disk = replace(disk, replacements=(*replacements, replacement))
     return replace(disk, last_zxid=zxid, epoch=epoch, persisted_epoch=0) if is_evident else disk
+
+
+_HANDLERS: dict[type[Base], Callable[[DiskState, Any], DiskState]] = {
+    Notified: _on_notified,
+    Started: _on_started,
+    Missing: _on_missing,
+    Damaged: _on_missing,
+    Looking: _on_looking,
+    Loaded: _on_loaded,
+    ElectionBegan: _on_election_began,
+    RoleTaken: _on_role_taken,
+    EpochSet: _on_epoch_set,
+    Activated: _on_activated,
+    SyncReceived: _on_sync_received,
+    UptodateReceived: _on_uptodate_received,
+    SnapshotTaken: _on_snapshot_taken,
+    FirstProposal: _on_first_proposal,
+    LogFileOpened: _on_log_file_opened,
+    Warned: _on_warned,
+    Alarm: _on_alarm,
+}
