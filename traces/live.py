@@ -18,6 +18,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
 from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
+from zabcheck.traces.ingest.cut_lines import check_last_lines, describe_cut_line
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
@@ -190,11 +191,13 @@ class LiveValidator:
         """Close the logs and return the final outcome."""
         for log in self._logs.values():
             self._validator.feed(redact_stream(self.recording, log.close()))
-        for groups in self.recording.files.logs.values():
-            for file in chain.from_iterable(groups.values()):
-                if file.scan:
-                    file.scan.clear()
-        return add_ingest_remarks(self.recording, self.compute_outcome(is_final=True))
+        files = [file for groups in self.recording.files.logs.values() for file in chain(*groups.values())]
+        for file in files:
+            if file.scan:
+                file.scan.clear()
+        return add_ingest_remarks(
+            _renew_cut_notes(self.recording, files), self.compute_outcome(is_final=True)
+        )
 
     def compute_outcome(self, *, is_final: bool = False) -> Outcome:
         """Return the outcome as if the logs ended now. Only a final one may need to read the logs again.
@@ -218,3 +221,10 @@ class LiveValidator:
         if self.recording.files.has_jepsen_history:
             outcome = add_history_check(outcome, build_skipped_check(UNCHECKED_HISTORY), 0)
         return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)
+
+
+def _renew_cut_notes(recording: OpenRecording, logs: Sequence[ServerLog]) -> OpenRecording:
+    """Return the recording with notes on the lines that are cut off now. Earlier ones may have been completed."""
+    outdated = {recording.redact_message(describe_cut_line(log)) for log in logs}
+    kept = (note for note in recording.notes if note not in outdated)
+    return replace(recording, notes=(*kept, *map(recording.redact_message, check_last_lines((), logs))))

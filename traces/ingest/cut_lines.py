@@ -40,7 +40,11 @@ def check_last_lines(event_files: Iterable[Source], logs: Iterable[ServerLog]) -
         raise UnreadableError(export.name, None, reason, hint="copy or export the file again")
     log_files = {log.name: log for log in logs}.values()  # several servers may share a file
     cut_files += (log for log in log_files if _is_json_log(log) and _ends_in_cut_log_line(log))
-    return [f"the last line of {source.name} is cut off" for source in cut_files]
+    return list(map(describe_cut_line, cut_files))
+
+
+def describe_cut_line(source: Source) -> str:
+    return f"the last line of {source.name} is cut off"
 
 
 def ends_in_cut_event(source: Source) -> bool:

@@ -22,6 +22,7 @@ from zabcheck.formats import json_lines
 from zabcheck.formats.streams.source import source_from_file
 from zabcheck.traces import jsonl
 from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.readers.jepsen import read_jepsen_history
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.tail import LogTailer
@@ -227,6 +228,19 @@ def test_following_waits_for_the_rest_of_a_line(kind, end):
             assert append(line[:-1]) == []
             assert append(line[-1:]) == [number]
             assert [append(bytes([byte])) for byte in end] == [[]] * len(end)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("start", "end", "is_cut"), [(-9, None, False), (0, -9, True)])
+def test_following_mentions_only_a_line_that_stays_cut_off(start, end, is_cut):
+    *others, last = READERS["ECS log"].lines
+    path = save(terminate(others) + last[:start])
+    validator = LiveValidator(open_recording([str(path)]))
+    list(validator.poll_events())
+    with path.open("ab") as file:
+        file.write(last[start:end])
+    list(validator.poll_events())
+    assert ("the last line of lines.jsonl is cut off" in validator.finish().remarks) is is_cut
 
 
 def test_object_in_a_line_of_text_does_not_complete_it():
