@@ -15,7 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import structs
 
@@ -88,6 +88,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.readers.logs.files import ServerLog
     from zabcheck.traces.results.incident import ConflictKind
     from zabcheck.traces.results.server_reports import ServerReport
 
@@ -362,107 +363,61 @@ def open_recording(
     """
     names = list(dict.fromkeys(paths))
     read_errors: list[str] = []
-    folders: list[str] = []
-    is_bundled = allow_bundled and refers_to_bundled(names)
-    sources = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors, folders))
-    may_lack_files = bool(read_errors)
     notes: list[str] = []
-    if unfinished := {each for each in sources if UNFINISHED_PATTERN.search(each.name)}:
-        sources = [each for each in sources if each not in unfinished]
-        notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
-    latest, archive = split_archives(names, sources)
-    read_disks: list[set[int]] = []
-    files = discover_files(list(check_and_drop_markers(latest, notes, read_disks)), read_errors, folders)
-    if files.is_empty and not (allow_jepsen and files.jepsen_histories):
+    found = _find_files(names, read_errors, notes, allow_bundled=allow_bundled)
+    files = found.files
+    has_evidence = not files.is_empty or (allow_jepsen and files.jepsen_histories)
+    if not has_evidence:
         raise _make_empty_input_error(names, files, read_errors)
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
-    configs = (
-        read_config_files(files.configurations, read_errors)
-        if configuration is None
-        else [zoo_cfg.read_ensemble(Path(configuration))]
-    )
-    config_events = build_config_events(configs)
-    ensembles = select_latest_ensembles(configs)
-    ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
-    notes += [SYNTHETIC_NOTE] if files.is_synthetic else []
-    is_one_ensemble = are_lists_of_one_ensemble(configs) and not files.duplicate_ids
-    if in_force := find_list_in_force(configs, files) if is_one_ensemble and len(ensembles) > 1 else None:
-        ensemble, ensembles = in_force.config, ensembles if in_force.has_conflict else [in_force.config]
-        notes.append(in_force.note)
-    conflict_kind, conflict = find_membership_conflict(ensembles, files)
+    if files.is_synthetic:
+        notes.append(SYNTHETIC_NOTE)
+    configured = _read_configuration(files, configuration, read_errors, notes)
     root = f"{names[0].rstrip('/')}/" if names else ""
-    notes += [
-        f"{path.removeprefix(root)} has no server lines, so it configures a standalone server"
-        for path in files.standalone_configs
-    ]
-    if others := [
-        path.removeprefix(root) for path in files.unrecognized if path not in files.standalone_configs
-    ]:
-        notes.append(f"ignored as unrecognized: {', '.join(others)}")
-    notes += (f"skipped {error}" for error in files.skipped.values())
-    rotations = [logs for groups in files.logs.values() for logs in groups.values()]
-    if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*rotations)):
-        notes.append(
-            "the package hyperscan cannot be imported, so every log line was parsed, which is slower; "
-            "reinstall it with `pip install --force-reinstall hyperscan`"
-        )
-    missing_logs = [
-        missing
-        for logs in rotations
-        for index in range(len(logs))
-        if (missing := list_missing_before(logs, index))
-    ]
+    missing_logs = _list_missing_logs(files)
+    notes += _describe_files(files, root)
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
-    notes += check_last_lines(files.event_files, chain(*rotations))
+    notes += check_last_lines(files.event_files, chain(*_list_rotations(files)))
+
     headers = list(filter(None, map(_read_header, files.event_files)))
     header = next(iter(headers), None)
-    is_release_given, (release, remark) = bool(release), _resolve_release(files, header, release)
-    notes += [str(remark)] if remark else []
+    is_release_given = bool(release)
+    release, remark = _resolve_release(files, header, release)
+    if remark:
+        notes.append(str(remark))
     try:
-        membership = infer_members(files, header, ensemble, release, notes)
+        members = infer_members(files, header, configured.ensemble, release, notes)
     except UsageError as error:
-        raise (UsageError(read_errors[0]) if may_lack_files else error) from None
-    if history := build_config_history(
-        config_events, (event.version for event in config_events if event.committed), membership
-    ):
-        membership = membership.with_config_history(history)
-    membership = replace(membership, is_release_given=is_release_given)
-    model_name = header.model if header else None
-    only_myid = (files.myids.keys() - files.disks.keys()).intersection(*read_disks)
+        # The files that could not be listed may name the members, so their error is the cause.
+        raise (UsageError(read_errors[0]) if found.may_lack_files else error) from None
+    members = _add_config_history(members, configured.events)
+
     selection = select_sources(files)
     notes += selection.notes
-    layouts = find_layouts(files, sorted({*files.disks, *only_myid}), read_errors)
-    if archive:
-        layouts = add_copies(files, layouts, archive)
-        read_errors += archive.read_errors
-    notes += (
-        f"server {sid} {verb} read {folder.removeprefix(root)}"
-        for sid, each in layouts.items()
-        for verb, folder in (("may not", each.unread), ("is assumed to", each.assumed))
-        if folder
-    )
+    layouts = _find_disks(found, read_errors)
+    notes += _describe_layouts(layouts, root)
     recording = OpenRecording(
         files,
         selection,
-        membership,
-        ensemble,
-        model_name,
-        conflict,
+        replace(members, is_release_given=is_release_given),
+        configured.ensemble,
+        header.model if header else None,
+        configured.conflict,
         tuple(notes),
         tuple(read_errors),
         tuple(locks),
         stored_log_counts=header.logs if header else {},
-        config_events=config_events,
-        conflict_kind=conflict_kind,
+        config_events=configured.events,
+        conflict_kind=configured.conflict_kind,
         stored_log_ends=header.log_ends if header else {},
-        may_lack_files=may_lack_files,
+        may_lack_files=found.may_lack_files,
         layouts=layouts,
-        has_unfinished_copy=bool(unfinished),
-        earlier_archive=archive,
+        has_unfinished_copy=found.has_unfinished_copy,
+        earlier_archive=found.earlier_archive,
         is_config_given=configuration is not None,
         warnings=() if isinstance(remark, str) else (remark.text,),
-        is_one_ensemble=is_one_ensemble,
-        removed_servers=in_force.removed if in_force else {},
+        is_one_ensemble=configured.is_one_ensemble,
+        removed_servers=configured.removed_servers,
         stored_tree_faults=frozenset(fault for each in headers for fault in each.tree_faults),
     )
     if redaction is None:
@@ -471,6 +426,126 @@ def open_recording(
 
     redaction.register_paths(chain.from_iterable(missing_logs))
     return redact_recording(recording, redaction)
+
+
+class _FoundFiles(NamedTuple):
+    """The classified input. See `OpenRecording` for the fields."""
+
+    files: DiscoveredFiles
+    earlier_archive: Archive | None
+    may_lack_files: bool
+    has_unfinished_copy: bool
+    # For each archive of ``collect`` that may have left out a disk, the servers whose disks it did read.
+    read_disks: list[set[int]]
+
+
+def _find_files(
+    names: list[str], read_errors: list[str], notes: list[str], *, allow_bundled: bool
+) -> _FoundFiles:
+    """List and classify the input files, and set those of an earlier archive apart."""
+    folders: list[str] = []
+    is_bundled = allow_bundled and refers_to_bundled(names)
+    listed = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors, folders))
+    may_lack_files = bool(read_errors)  # so far, only the listing can have failed
+    sources = [each for each in listed if not UNFINISHED_PATTERN.search(each.name)]
+    has_unfinished_copy = len(sources) < len(listed)
+    if has_unfinished_copy:
+        notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
+    latest, archive = split_archives(names, sources)
+    read_disks: list[set[int]] = []
+    files = discover_files(list(check_and_drop_markers(latest, notes, read_disks)), read_errors, folders)
+    return _FoundFiles(files, archive, may_lack_files, has_unfinished_copy, read_disks)
+
+
+class _Configuration(NamedTuple):
+    """What the configuration files say about the members. See `OpenRecording` for the fields."""
+
+    ensemble: EnsembleConfig | None
+    events: tuple[Configured, ...]
+    conflict_kind: ConflictKind | None
+    conflict: str | None
+    is_one_ensemble: bool
+    removed_servers: Mapping[int, float]
+
+
+def _read_configuration(
+    files: DiscoveredFiles, given_path: str | None, read_errors: list[str], notes: list[str]
+) -> _Configuration:
+    """Read the user's zoo.cfg, or else those of the recording, and select the server list in force."""
+    if given_path is None:
+        configs = read_config_files(files.configurations, read_errors)
+    else:
+        configs = [zoo_cfg.read_ensemble(Path(given_path))]
+    events = build_config_events(configs)
+    ensembles = select_latest_ensembles(configs)
+    ensemble = max(ensembles, key=lambda config: len(config.voters), default=None)
+    is_one_ensemble = are_lists_of_one_ensemble(configs) and not files.duplicate_ids
+    removed: Mapping[int, float] = {}
+    # An operator edits the static lists one at a time. The logs may show which list the latest leader uses.
+    has_edited_lists = is_one_ensemble and len(ensembles) > 1
+    if has_edited_lists and (in_force := find_list_in_force(configs, files)):
+        ensemble, removed = in_force.config, in_force.removed
+        notes.append(in_force.note)
+        if not in_force.has_conflict:
+            ensembles = [ensemble]
+    conflict_kind, conflict = find_membership_conflict(ensembles, files)
+    return _Configuration(ensemble, events, conflict_kind, conflict, is_one_ensemble, removed)
+
+
+def _add_config_history(members: RecordedEnsemble, events: Sequence[Configured]) -> RecordedEnsemble:
+    committed = (event.version for event in events if event.committed)
+    history = build_config_history(events, committed, members)
+    return members.with_config_history(history) if history else members
+
+
+def _find_disks(found: _FoundFiles, read_errors: list[str]) -> dict[int, DiskLayout]:
+    """Return the layout of each server whose data directory was read."""
+    files = found.files
+    # A myid without data files shows an empty disk, unless ``collect`` may have left the files out.
+    with_empty_disk = (files.myids.keys() - files.disks.keys()).intersection(*found.read_disks)
+    layouts = find_layouts(files, sorted({*files.disks, *with_empty_disk}), read_errors)
+    if archive := found.earlier_archive:
+        layouts = add_copies(files, layouts, archive)
+        read_errors += archive.read_errors
+    return layouts
+
+
+def _list_rotations(files: DiscoveredFiles) -> list[list[ServerLog]]:
+    """Return the files of each log of each server."""
+    return [logs for groups in files.logs.values() for logs in groups.values()]
+
+
+def _list_missing_logs(files: DiscoveredFiles) -> list[Sequence[str]]:
+    """Return the names in each run of rotated files that is missing."""
+    return [
+        missing
+        for logs in _list_rotations(files)
+        for index in range(len(logs))
+        if (missing := list_missing_before(logs, index))
+    ]
+
+
+def _describe_files(files: DiscoveredFiles, root: str) -> Iterator[str]:
+    """Yield the notes on files that are not used, or are slow to read. Paths are shown without ``root``."""
+    for path in files.standalone_configs:
+        yield f"{path.removeprefix(root)} has no server lines, so it configures a standalone server"
+    if ignored := [path for path in files.unrecognized if path not in files.standalone_configs]:
+        yield f"ignored as unrecognized: {', '.join(path.removeprefix(root) for path in ignored)}"
+    for error in files.skipped.values():
+        yield f"skipped {error}"
+    if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*_list_rotations(files))):
+        yield (
+            "the package hyperscan cannot be imported, so every log line was parsed, which is slower; "
+            "reinstall it with `pip install --force-reinstall hyperscan`"
+        )
+
+
+def _describe_layouts(layouts: Mapping[int, DiskLayout], root: str) -> Iterator[str]:
+    for sid, layout in layouts.items():
+        if layout.unread:
+            yield f"server {sid} may not read {layout.unread.removeprefix(root)}"
+        if layout.assumed:
+            yield f"server {sid} is assumed to read {layout.assumed.removeprefix(root)}"
 
 
 def open_within_limits(open_files: Callable[[], OpenRecording]) -> OpenRecording:
