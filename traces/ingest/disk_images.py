@@ -12,7 +12,7 @@ from difflib import SequenceMatcher
 from enum import Enum, auto
 from itertools import chain, product
 from pathlib import PurePosixPath
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.traces.ingest.owners import parse_server_number
@@ -79,65 +79,104 @@ class _Sign(Enum):
     LOG_DIR_NAME = auto()
 
 
+class _DataRank(NamedTuple):
+    """The reasons to take a folder for the ``dataDir``'s ``version-2``, strongest first. The greatest rank wins."""
+
+    has_ordinary_name: bool  # a backup of the whole ``dataDir`` has all the other signs too
+    has_parent_name: bool  # the last name alone, such as ``data``, is common
+    is_identified: bool  # by the name of the ``dataDir``, or by the ``myid``
+    is_at_home: bool  # below the folder with the server's ``myid`` or log
+    shallowness: int  # copies are usually put in a subfolder
+    fit: int
+    has_myid: bool
+
+
 class _Matcher:
+    """Finds the disk of one server. A *folder* has data files, and its *root* is the folder that a zoo.cfg names."""
+
     def __init__(self, files: DiscoveredFiles, sid: int, read_errors: list[str]) -> None:
         self._sid, self._errors, self._note = sid, read_errors, files.misplaced_notes.get(sid)
         self._sources = {
             PurePosixPath(folder): each for folder, each in sorted(files.disks.get(sid, {}).items())
         }
-        self._kinds = {
-            folder: {
-                EPOCH if each.basename in EPOCH_FILES else each.basename.partition(".")[0] for each in sources
-            }
-            for folder, sources in self._sources.items()
-        }
+        self._kinds = {folder: set(map(_get_kind, each)) for folder, each in self._sources.items()}
         self._configured = files.settings.list_folders(sid)
+        self._data_dirs = [each.data for each in self._configured]
         self._log_dirs = {each.logs for each in self._configured if each.logs != each.data}
         self._myid = PurePosixPath(files.myids[sid]) if sid in files.myids else None
         self._home = files.server_folders.get(sid)
         self._empty = [PurePosixPath(each) for each in files.empty_folders.get(sid, ())]
         self._configs = [PurePosixPath(each) for each in files.settings.by_path]
-        self._usable = usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
-        with_data = [each for each in usable if self._kinds[each] != {LOG} or self._has_myid(each)]
-        # Beside a known dataDir, a folder with only logs cannot stand for it.
-        known = self._myid if usable and self._fit_data_dir(self._myid) else None
-        self._data = self._choose(with_data if with_data or known else usable, self._rank_data_folder)
-        self._data_dir = next(map(_get_root, self._data), known)
-        named = [each for each in usable if each not in self._data and self._is_log_dir(each, self._data_dir)]
-        self._logs = self._choose(named, lambda folder: (-len(folder.parts),))
-        found = (any(map(self._has_myid, self._data)), self._fit_data_dir(self._data_dir), named)
-        self.signs = {sign for sign, is_found in zip(_Sign, found, strict=True) if is_found}
+        self._usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
+        self.signs: set[_Sign] = set()
+        self._data, self._data_dir = self._find_data_folder()
+        self._logs = self._find_log_folder()
+
+    def _find_data_folder(self) -> tuple[PurePosixPath | None, PurePosixPath | None]:
+        """Return the folder with the snapshots and epoch files, and the ``dataDir``, which may have no such folder."""
+        known_data_dir = self._myid if self._usable and self._fit_data_dir(self._myid) else None
+        candidates = [each for each in self._usable if not self._has_only_logs(each) or self._has_myid(each)]
+        if not candidates and not known_data_dir:
+            candidates = self._usable  # the server may have lost all its other files
+        folder = self._choose(candidates, self._rank_data_folder)
+        data_dir = _get_root(folder) if folder else known_data_dir
+        if folder and self._has_myid(folder):
+            self.signs.add(_Sign.MYID)
+        if self._fit_data_dir(data_dir):
+            self.signs.add(_Sign.DATA_DIR_NAME)
+        return folder, data_dir
+
+    def _find_log_folder(self) -> PurePosixPath | None:
+        """Return the folder that has the name of a separate ``dataLogDir``."""
+        named = [
+            each for each in self._usable if each != self._data and self._is_log_dir(each, self._data_dir)
+        ]
+        if named:
+            self.signs.add(_Sign.LOG_DIR_NAME)
+        return self._choose(named, lambda folder: (-len(folder.parts),))
 
     def build_layout(self, lacking: set[_Sign]) -> DiskLayout:
         """Return the layout, given the signs that only other servers have."""
-        disk, usable, assumed = [*self._data, *self._logs], self._usable, None
-        doubtful = [folder for folder in self._data if self._may_be_unread(folder, lacking)]
+        disk = [folder for folder in (self._data, self._logs) if folder]
+        doubtful = [self._data] if self._data and self._may_be_unread(self._data, lacking) else []
+        assumed = None
         for kind in (SNAPSHOT,) if self._logs else (SNAPSHOT, LOG):
-            others = [each for each in usable if self._can_supply(each, kind, disk, lacking)]
-            for folder in self._choose(others, lambda each: (not self._is_backup(each), -len(each.parts))):
-                disk.append(folder)
-                if kind != LOG or not self._may_be_log_dir(folder, lacking):
-                    doubtful.append(folder)
-                elif _Sign.DATA_DIR_NAME in self.signs:
-                    assumed = str(folder)
+            if (folder := self._find_unnamed_part(kind, disk, lacking)) is None:
+                continue
+            disk.append(folder)
+            is_renamed_log_dir = kind == LOG and self._may_be_log_dir(folder, lacking)
+            if not is_renamed_log_dir:
+                doubtful.append(folder)
+            elif _Sign.DATA_DIR_NAME in self.signs:
+                assumed = str(folder)
         copies = [folder for folder in self._sources if folder not in disk]
-        # Copies with just what the disk lacks may be a part of it that the recording has renamed.
-        if all(
-            self._kinds[one].isdisjoint(self._kinds[other] - {EPOCH}) for one, other in product(disk, copies)
-        ):
+        if self._may_complete_disk(copies, disk):
             doubtful += [folder for folder in copies if self._kinds[folder] != {EPOCH}]
+        misplaced = (str(folder) for folder in disk if self._is_misplaced(folder, disk))
         return DiskLayout(
-            list(chain.from_iterable(self._sources[folder] for folder in disk)),
-            {str(folder): self._sources[folder] for folder in copies},
-            next(map(str, doubtful), None),
-            self._note or next((str(folder) for folder in disk if self._is_misplaced(folder, disk)), None),
-            assumed,
-            frozenset(str(folder) for folder in copies if folder not in usable),
+            files=[source for folder in disk for source in self._sources[folder]],
+            copies={str(folder): self._sources[folder] for folder in copies},
+            unread=str(doubtful[0]) if doubtful else None,
+            misplaced=self._note or next(misplaced, None),
+            assumed=assumed,
+            set_aside=frozenset(str(folder) for folder in copies if folder not in self._usable),
         )
+
+    def _find_unnamed_part(
+        self, kind: str, disk: Sequence[PurePosixPath], lacking: set[_Sign]
+    ) -> PurePosixPath | None:
+        """Return the folder that has the disk's files of one kind, although no zoo.cfg names it."""
+        candidates = [each for each in self._usable if self._can_supply(each, kind, disk, lacking)]
+        return self._choose(candidates, lambda each: (not self._is_backup(each), -len(each.parts)))
+
+    def _may_complete_disk(self, copies: Sequence[PurePosixPath], disk: Sequence[PurePosixPath]) -> bool:
+        """Return whether the copies have just what the disk lacks, so that they may be a renamed part of it."""
+        on_disk = {kind for folder in disk for kind in self._kinds[folder]}
+        return all(on_disk.isdisjoint(self._kinds[folder] - {EPOCH}) for folder in copies)
 
     def _choose(
         self, folders: Sequence[PurePosixPath], rank: Callable[[PurePosixPath], tuple[int, ...]]
-    ) -> list[PurePosixPath]:
+    ) -> PurePosixPath | None:
         """Return the folder with the highest rank, if there is exactly one."""
         highest = max(map(rank, folders), default=None)
         if len(best := [folder for folder in folders if rank(folder) == highest]) > 1:
@@ -145,8 +184,11 @@ class _Matcher:
                 f"server {self._sid} has data files in several directories ({', '.join(map(str, best))}); "
                 "supply its zoo.cfg and myid, or leave out those that it does not read"
             )
-            return []
-        return best
+            return None
+        return best[0] if best else None
+
+    def _has_only_logs(self, folder: PurePosixPath) -> bool:
+        return self._kinds[folder] == {LOG}
 
     def _has_myid(self, folder: PurePosixPath) -> bool:
         return self._myid in (folder, _get_root(folder))
@@ -155,7 +197,7 @@ class _Matcher:
         """Return `measure_fit` for the ``dataDir``. ``collect`` merges both folders into one with the server's name."""
         if path is None or path.name == f"s{self._sid}":
             return 0
-        return measure_fit(path, (each.data for each in self._configured))
+        return measure_fit(path, self._data_dirs)
 
     def _has_empty_rival(self, folder: PurePosixPath, configured: Collection[PurePosixPath]) -> bool:
         """Return whether an empty folder fits a configured path at least as well."""
@@ -168,57 +210,73 @@ class _Matcher:
     def _is_set_aside(self, folder: PurePosixPath) -> bool:
         """Return whether the recording shows the server's ``version-2`` to be elsewhere, even if it is missing."""
         parent = folder.parent
-        if folder / DATA_FOLDER in self._sources or (parent.name == DATA_FOLDER and self._has_myid(parent)):
+        # A repair moves faulty files one level up, or into a subfolder.
+        is_above_data_folder = folder / DATA_FOLDER in self._sources
+        is_within_data_folder = parent.name == DATA_FOLDER and self._has_myid(parent)
+        if is_above_data_folder or is_within_data_folder:
             return True
-        if folder.name.startswith(DATA_FOLDER) and folder.name != DATA_FOLDER:
-            names = {path.name for path in chain(*self._configured)}
-            return parent == self._myid or parent.name in names or parent / DATA_FOLDER in self._sources
-        is_elsewhere = not (self._has_myid(folder) or self._is_log_dir(folder, self._myid))
-        is_outranked = self._fit_data_dir(self._myid) >= max(self._fit_data_dir(_get_root(folder)), 1)
-        return is_elsewhere and is_outranked and self._kinds[folder] != {LOG}
+        is_renamed = folder.name.startswith(DATA_FOLDER) and folder.name != DATA_FOLDER
+        if is_renamed:
+            # Elsewhere, a name such as version-2-zk1 may be the one under which the disk was copied.
+            configured_names = {path.name for path in chain(*self._configured)}
+            is_in_root = parent == self._myid or parent.name in configured_names
+            return is_in_root or parent / DATA_FOLDER in self._sources
+        return self._is_outside_known_data_dir(folder)
 
-    def _rank_data_folder(self, folder: PurePosixPath) -> tuple[int, ...]:
+    def _is_outside_known_data_dir(self, folder: PurePosixPath) -> bool:
+        """Return whether the ``myid`` and the zoo.cfg agree on a ``dataDir`` that does not have this folder."""
+        may_be_disk = self._has_myid(folder) or self._is_log_dir(folder, self._myid)
+        is_outranked = self._fit_data_dir(self._myid) >= max(self._fit_data_dir(_get_root(folder)), 1)
+        # A folder with only logs may be a renamed dataLogDir.
+        return is_outranked and not may_be_disk and not self._has_only_logs(folder)
+
+    def _rank_data_folder(self, folder: PurePosixPath) -> _DataRank:
         root = _get_root(folder)
         fit, has_myid = self._fit_data_dir(root), self._has_myid(folder)
-        is_at_home = self._home is not None and folder.is_relative_to(self._home)
-        return (
-            not self._is_backup(folder),
-            fit > 1,
-            bool(fit or has_myid),
-            is_at_home,
-            -len(root.parts),
-            fit,
-            has_myid,
+        return _DataRank(
+            has_ordinary_name=not self._is_backup(folder),
+            has_parent_name=fit > 1,
+            is_identified=fit > 0 or has_myid,
+            is_at_home=self._home is not None and folder.is_relative_to(self._home),
+            shallowness=-len(root.parts),
+            fit=fit,
+            has_myid=has_myid,
         )
 
     def _may_be_unread(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
         """Return whether something suggests that the best data folder is not in the ``dataDir``."""
-        root = _get_root(folder)
-        if self._is_backup(folder) or self._has_empty_rival(folder, [each.data for each in self._configured]):
-            return True
-        if not self._has_myid(folder) and any(map(self._has_myid, self._usable)):
+        root, has_myid = _get_root(folder), self._has_myid(folder)
+        is_myid_beside_other = not has_myid and any(map(self._has_myid, self._usable))
+        if self._is_backup(folder) or self._has_empty_rival(folder, self._data_dirs) or is_myid_beside_other:
             return True
         if self._fit_data_dir(root):
-            return folder == root and self._has_myid(folder)  # the version-2 is missing
-        if (
-            self._myid
-            and not self._has_myid(folder)
-            and (_Sign.MYID in lacking or self._myid / DATA_FOLDER in self._empty)
-        ):
-            return True
-        return _Sign.DATA_DIR_NAME in lacking and parse_server_number(root.name) is None
+            # The dataDir was copied with its name and its myid, so it would have kept a version-2.
+            lacks_data_folder = folder == root
+            return lacks_data_folder and has_myid
+        if self._myid and not has_myid:
+            is_wiped_beside_myid = self._myid / DATA_FOLDER in self._empty
+            if is_wiped_beside_myid or _Sign.MYID in lacking:
+                return True
+        # A copy of the dataDir is often named after its server.
+        has_server_name = parse_server_number(root.name) is not None
+        return _Sign.DATA_DIR_NAME in lacking and not has_server_name
 
     def _is_backup(self, folder: PurePosixPath) -> bool:
         """Return whether a name suggests a backup. The folders that have a zoo.cfg, or that one names, do not count."""
-        shared = max((count_shared(folder.parts, each.parts) for each in self._configs), default=-2)
-        names = set(folder.parts[shared:]).difference(*(path.parts for path in chain(*self._configured)))
-        return any(map(BACKUP_NAME_PATTERN.search, names))
+        if self._configs:
+            own_names = folder.parts[max(count_shared(folder.parts, each.parts) for each in self._configs) :]
+        else:
+            own_names = folder.parts[-2:]  # the others may be those of the whole recording
+        configured_names = {name for path in chain(*self._configured) for name in path.parts}
+        return any(BACKUP_NAME_PATTERN.search(name) for name in own_names if name not in configured_names)
 
     def _is_log_dir(self, folder: PurePosixPath, data_dir: PurePosixPath | None) -> bool:
         """Return whether the part of the path that ``data_dir`` does not share is the end of the ``dataLogDir``."""
+        if folder.name != DATA_FOLDER:
+            return False
         parts = folder.parent.parts
-        own = parts[count_shared(parts[:-1], data_dir.parts) if data_dir else -1 :]
-        return folder.name == DATA_FOLDER and any(each.parts[-len(own) :] == own for each in self._log_dirs)
+        own = parts[count_shared(parts[:-1], data_dir.parts) :] if data_dir else parts[-1:]
+        return any(each.parts[-len(own) :] == own for each in self._log_dirs)
 
     def _can_supply(
         self, folder: PurePosixPath, kind: str, disk: Sequence[PurePosixPath], lacking: set[_Sign]
@@ -227,51 +285,64 @@ class _Matcher:
         if folder in disk or self._kinds[folder] != {kind}:
             return False
         may_be_read = kind == LOG and self._may_be_log_dir(folder, lacking)
-        if not may_be_read and _Sign.DATA_DIR_NAME in self.signs and folder.name == DATA_FOLDER:
+        # The recording keeps the server's names, so the server would not look for this version-2.
+        is_in_other_root = _Sign.DATA_DIR_NAME in self.signs and folder.name == DATA_FOLDER
+        if is_in_other_root and not may_be_read:
             return False
-        closeness = {
-            each: count_shared(folder.parts, each.parts)
-            for each in self._sources
-            if self._kinds[each] != {kind}
-        }
-        if disk and any(count > count_shared(folder.parts, disk[0].parts) for count in closeness.values()):
-            return False  # it is the other half of a copy
-        if not any(kind in self._kinds[each] for each in disk):
+        if disk and self._is_half_of_copy(folder, disk[0]):
+            return False
+        is_kind_missing = not any(kind in self._kinds[each] for each in disk)
+        if is_kind_missing:
             return True
         # Logs that were left in the dataDir belong to the disk, although the server does not start with them.
         names = {file.basename for each in disk for file in self._sources[each]}
-        return may_be_read and names.isdisjoint(file.basename for file in self._sources[folder])
+        repeats_files = any(file.basename in names for file in self._sources[folder])
+        return may_be_read and not repeats_files
+
+    def _is_half_of_copy(self, folder: PurePosixPath, data_folder: PurePosixPath) -> bool:
+        """Return whether a folder with other kinds of files is nearer to this one than the disk is."""
+        shared_with_disk = count_shared(folder.parts, data_folder.parts)
+        others = (each for each in self._sources if self._kinds[each] != self._kinds[folder])
+        return any(count_shared(folder.parts, each.parts) > shared_with_disk for each in others)
 
     def _may_be_log_dir(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
         """Return whether nothing contradicts that the recording has renamed the ``dataLogDir`` to this folder."""
+        has_no_log_dir = bool(self._configured) and not self._log_dirs
         # A copy of the parent of both folders would have kept both names.
-        has_parent = self._fit_data_dir(self._data_dir) > 1 and all(
-            each.logs.parent == each.data.parent for each in self._configured
+        have_one_parent = all(each.logs.parent == each.data.parent for each in self._configured)
+        is_parent_copied = have_one_parent and self._fit_data_dir(self._data_dir) > 1
+        is_named_on_other_servers = _Sign.LOG_DIR_NAME in lacking
+        # Both folders have their own names, so the logs lie in the dataLogDir itself, where no server looks.
+        is_outside_data_folder = (
+            folder == _get_root(folder)
+            and folder.name in {each.name for each in self._log_dirs}
+            and _Sign.DATA_DIR_NAME in self.signs
         )
         return not (
-            has_parent
-            or _Sign.LOG_DIR_NAME in lacking
-            or (self._configured and not self._log_dirs)
+            has_no_log_dir
+            or is_parent_copied
+            or is_named_on_other_servers
+            or is_outside_data_folder
             or self._is_backup(folder)
             or self._has_empty_rival(folder, self._log_dirs)
-            or (
-                folder == _get_root(folder)
-                and folder.name in {each.name for each in self._log_dirs}
-                and _Sign.DATA_DIR_NAME in self.signs
-            )
         )
 
     def _is_misplaced(self, folder: PurePosixPath, disk: Sequence[PurePosixPath]) -> bool:
-        if not self._log_dirs or any(each.logs == each.data for each in self._configured):
+        """Return whether a folder of the disk has files that belong in the other one."""
+        may_share_one_folder = not self._log_dirs or any(each.logs == each.data for each in self._configured)
+        if may_share_one_folder:
             return False
         if folder != disk[0]:
             return SNAPSHOT in self._kinds[folder]
-        # A recording may merge two folders that have one name.
+        # A recording may merge the two folders, so logs beside snapshots need a sign that this is the dataDir alone.
         root = _get_root(folder)
-        is_named = self._fit_data_dir(root) > measure_fit(root, self._log_dirs)
-        return LOG in self._kinds[folder] and (
-            len(disk) > 1 or is_named or self._has_empty_rival(folder, self._log_dirs)
-        )
+        has_data_dir_name = self._fit_data_dir(root) > measure_fit(root, self._log_dirs)
+        has_separate_log_dir = len(disk) > 1 or self._has_empty_rival(folder, self._log_dirs)
+        return LOG in self._kinds[folder] and (has_data_dir_name or has_separate_log_dir)
+
+
+def _get_kind(source: Source) -> str:
+    return EPOCH if source.basename in EPOCH_FILES else source.basename.partition(".")[0]
 
 
 def _get_root(folder: PurePosixPath) -> PurePosixPath:
