@@ -7,6 +7,7 @@ with such files takes its place. That is a doubt if anything suggests that the s
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
 from difflib import SequenceMatcher
 from enum import Enum, auto
@@ -15,13 +16,15 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.traces.ingest.owners import parse_server_number
+from zabcheck.traces.ingest.archive_paths import find_archive
+from zabcheck.traces.ingest.owners import get_dirname, parse_server_number
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER, count_shared, measure_fit
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
+    from zabcheck.traces.ingest.archive_paths import RealFolders
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
 
 LOG, SNAPSHOT, EPOCH = "log", "snapshot", "epoch"
@@ -96,17 +99,18 @@ class _Matcher:
 
     def __init__(self, files: DiscoveredFiles, sid: int, read_errors: list[str]) -> None:
         self._sid, self._errors, self._note = sid, read_errors, files.misplaced_notes.get(sid)
-        self._sources = {
-            PurePosixPath(folder): each for folder, each in sorted(files.disks.get(sid, {}).items())
-        }
+        self._real = files.real_folders
+        self._real_data_folders = {PurePosixPath(each) for each in files.real_data_folders.get(sid, ())}
+        self._stored = _resolve_folders(files.disks.get(sid, {}), self._real)
+        self._sources = {folder: files.disks[sid][stored] for folder, stored in self._stored.items()}
         self._kinds = {folder: set(map(_get_kind, each)) for folder, each in self._sources.items()}
         self._configured = files.settings.list_folders(sid)
         self._data_dirs = [each.data for each in self._configured]
         self._log_dirs = {each.logs for each in self._configured if each.logs != each.data}
-        self._myid = PurePosixPath(files.myids[sid]) if sid in files.myids else None
-        self._home = files.server_folders.get(sid)
-        self._empty = [PurePosixPath(each) for each in files.empty_folders.get(sid, ())]
-        self._configs = [PurePosixPath(each) for each in files.settings.by_path]
+        self._myid = self._real.resolve(files.myids[sid]) if sid in files.myids else None
+        self._home = self._real.resolve(files.server_folders[sid]) if sid in files.server_folders else None
+        self._empty = [self._real.resolve(each) for each in files.empty_folders.get(sid, ())]
+        self._config_folders = [self._real.resolve(get_dirname(each)) for each in files.settings.by_path]
         self._usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
         self.signs: set[_Sign] = set()
         self._data, self._data_dir = self._find_data_folder()
@@ -148,18 +152,18 @@ class _Matcher:
             if not is_renamed_log_dir:
                 doubtful.append(folder)
             elif _Sign.DATA_DIR_NAME in self.signs:
-                assumed = str(folder)
+                assumed = self._show(folder)
         copies = [folder for folder in self._sources if folder not in disk]
         if self._may_complete_disk(copies, disk):
             doubtful += [folder for folder in copies if self._kinds[folder] != {EPOCH}]
-        misplaced = (str(folder) for folder in disk if self._is_misplaced(folder, disk))
+        misplaced = (self._show(folder) for folder in disk if self._is_misplaced(folder, disk))
         return DiskLayout(
             files=[source for folder in disk for source in self._sources[folder]],
-            copies={str(folder): self._sources[folder] for folder in copies},
-            unread=str(doubtful[0]) if doubtful else None,
+            copies={self._show(folder): self._sources[folder] for folder in copies},
+            unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
-            set_aside=frozenset(str(folder) for folder in copies if folder not in self._usable),
+            set_aside=frozenset(self._show(folder) for folder in copies if folder not in self._usable),
         )
 
     def _find_unnamed_part(
@@ -181,11 +185,14 @@ class _Matcher:
         highest = max(map(rank, folders), default=None)
         if len(best := [folder for folder in folders if rank(folder) == highest]) > 1:
             self._errors.append(
-                f"server {self._sid} has data files in several directories ({', '.join(map(str, best))}); "
+                f"server {self._sid} has data files in several directories ({', '.join(map(self._show, best))}); "
                 "supply its zoo.cfg and myid, or leave out those that it does not read"
             )
             return None
         return best[0] if best else None
+
+    def _show(self, folder: PurePosixPath) -> str:
+        return str(PurePosixPath(self._stored[folder]))
 
     def _has_only_logs(self, folder: PurePosixPath) -> bool:
         return self._kinds[folder] == {LOG}
@@ -213,7 +220,7 @@ class _Matcher:
         # A repair moves faulty files one level up, or into a subfolder.
         is_above_data_folder = folder / DATA_FOLDER in self._sources
         is_within_data_folder = parent.name == DATA_FOLDER and self._has_myid(parent)
-        if is_above_data_folder or is_within_data_folder:
+        if is_above_data_folder or is_within_data_folder or self._is_archived_copy(folder):
             return True
         is_renamed = folder.name.startswith(DATA_FOLDER) and folder.name != DATA_FOLDER
         if is_renamed:
@@ -222,6 +229,18 @@ class _Matcher:
             is_in_root = parent == self._myid or parent.name in configured_names
             return is_in_root or parent / DATA_FOLDER in self._sources
         return self._is_outside_known_data_dir(folder)
+
+    def _is_archived_copy(self, folder: PurePosixPath) -> bool:
+        """Return whether the folder is in an archive beside a real ``version-2``. ZooKeeper reads no archive."""
+        stored = self._stored[folder]
+        if (archive := find_archive(stored)) is None:
+            return False
+        if self._real.has_original(stored):
+            return True
+        is_beside = not self._real_data_folders.isdisjoint((archive.parent / DATA_FOLDER, archive.parent))
+        # That version-2 stands only for the dataDir if the archive replaces a separate dataLogDir.
+        is_log_dir = self._has_only_logs(folder) and self._is_log_dir(folder, archive.parent)
+        return is_beside and not is_log_dir
 
     def _is_outside_known_data_dir(self, folder: PurePosixPath) -> bool:
         """Return whether the ``myid`` and the zoo.cfg agree on a ``dataDir`` that does not have this folder."""
@@ -263,8 +282,10 @@ class _Matcher:
 
     def _is_backup(self, folder: PurePosixPath) -> bool:
         """Return whether a name suggests a backup. The folders that have a zoo.cfg, or that one names, do not count."""
-        if self._configs:
-            own_names = folder.parts[max(count_shared(folder.parts, each.parts) for each in self._configs) :]
+        if self._config_folders:
+            own_names = folder.parts[
+                max(count_shared(folder.parts, each.parts) for each in self._config_folders) :
+            ]
         else:
             own_names = folder.parts[-2:]  # the others may be those of the whole recording
         configured_names = {name for path in chain(*self._configured) for name in path.parts}
@@ -339,6 +360,13 @@ class _Matcher:
         has_data_dir_name = self._fit_data_dir(root) > measure_fit(root, self._log_dirs)
         has_separate_log_dir = len(disk) > 1 or self._has_empty_rival(folder, self._log_dirs)
         return LOG in self._kinds[folder] and (has_data_dir_name or has_separate_log_dir)
+
+
+def _resolve_folders(folders: Iterable[str], real: RealFolders) -> dict[PurePosixPath, str]:
+    """Return each stored path by the path that it stands for. Folders that would be merged keep their own."""
+    resolved = {each: real.resolve(each) for each in sorted(folders)}
+    counts = Counter(resolved.values())
+    return {path if counts[path] == 1 else PurePosixPath(each): each for each, path in resolved.items()}
 
 
 def _get_kind(source: Source) -> str:

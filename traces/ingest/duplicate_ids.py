@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker import UsageError
 from zabcheck.model.formatting import join_with_and
+from zabcheck.traces.ingest.archive_paths import unpack_path
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, count_shared, measure_fit
 from zabcheck.traces.readers.logs.patterns import STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+    from zabcheck.traces.ingest.archive_paths import RealFolders
     from zabcheck.traces.ingest.settings import Settings
     from zabcheck.traces.readers.logs.files import ServerLog
 
@@ -98,10 +100,12 @@ def find_running_duplicates(report_folders: set[str], logs: Iterable[ServerLog])
     return sorted([home, *later]) if later else []
 
 
-def is_copied_myid(folder: str, myids: Mapping[str, int], settings: Settings) -> bool:
+def is_copied_myid(folder: str, myids: Mapping[str, int], settings: Settings, real: RealFolders) -> bool:
     """Return whether a ``myid`` is in a copy of a more likely ``dataDir``, with no other id around the two."""
     configured = [PurePosixPath(each.get("dataDir", "")) for each in settings.by_path.values()]
-    path, sids = PurePosixPath(folder), {PurePosixPath(each): sid for each, sid in myids.items()}
+    path, sids = real.resolve(folder), {real.resolve(each): sid for each, sid in myids.items()}
+    if real.has_original(folder) and sids.get(unpack_path(folder)) == myids[folder]:
+        return True
 
     def rank(each: PurePosixPath, shared: int) -> tuple[int, ...]:
         fit, own = measure_fit(each, configured), each.parts[shared:]
@@ -145,7 +149,7 @@ def find_duplicate_ids(
 
 def _reject_multiple_recordings(sid: int, folders: list[str]) -> None:
     """Raise `UsageError` if two folders have the same name (``a/s1``, ``b/s1``), which suggests two recordings."""
-    if len({folder.rpartition("/")[2] for folder in folders}) < len(folders):
+    if len({unpack_path(folder).name for folder in folders}) < len(folders):
         raise UsageError(
             f"'{folders[0]}' and '{folders[1]}' both belong to server {sid}, so the input contains several recordings",
             hint="pass the directory of one recording, or one directory per recording with --each; to compare "

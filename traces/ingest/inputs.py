@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.disk.epoch_files import MYID
 from zabcheck.formats.streams.source import Source, escape_unprintable, source_from_file, walk_sources
+from zabcheck.traces.ingest.archive_paths import strip_archive_suffix
+from zabcheck.traces.ingest.settings import DATA_FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -46,7 +48,8 @@ def expand_inputs(
                 yield from _spool_stream(pipe, escape_unprintable(name), read_errors, folders)
             continue
         yield from walk_sources(path, read_errors, folders)
-        if (folder := path if path.is_dir() else path.parent) not in parents:
+        is_folder = path.is_dir() or strip_archive_suffix(path.name) == DATA_FOLDER
+        if (folder := path if is_folder else path.parent) not in parents:
             parents.add(folder)
             yield from _find_parent_myid(folder)
 
@@ -54,7 +57,8 @@ def expand_inputs(
 def _find_parent_myid(folder: Path) -> Iterator[Source]:
     """If ``folder`` is a ``version-2``, yield the ``myid`` next to it as if the file were inside it."""
     myid_path = folder.absolute().parent / MYID
-    if folder.absolute().name == "version-2" and myid_path.is_file():
+    name = folder.absolute().name
+    if DATA_FOLDER in (name, strip_archive_suffix(name)) and myid_path.is_file():
         yield replace(source_from_file(myid_path), name=f"{escape_unprintable(str(folder))}/{MYID}")
 
 

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.ingest.archive_paths import unpack_path
 from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
-from zabcheck.traces.ingest.owners import get_basename
+from zabcheck.traces.ingest.owners import get_dirname
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.four_letter_words import list_served_zxids
 from zabcheck.traces.results.inventory import EarlierArchive, ServerInventory
@@ -89,13 +90,15 @@ def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport | None)
     empty = recording.files.empty_folders.get(sid, ())
     return bool(
         any(file.basename.startswith("log.") for file in layout.files)
-        or any(get_basename(folder) == DATA_FOLDER for folder in empty)
+        or any(unpack_path(folder).name == DATA_FOLDER for folder in empty)
         or (layout.files and folders and folders.logs == folders.data)
         # The collection script puts both folders beside the probe.
         or (
             probe
             and probe.is_collected
-            and any(f"/s{sid}/{DATA_FOLDER}/" in file.name for file in layout.files)
+            and any(
+                unpack_path(get_dirname(file.name)).match(f"s{sid}/{DATA_FOLDER}") for file in layout.files
+            )
         )
         or (layout.set_aside and not layout.files)
     )

@@ -120,7 +120,7 @@ def walk_sources(
     sockets are skipped.
 
     If ``unread`` is given, a corrupt archive or unreadable subdirectory appends a message to it instead of raising
-    `UnreadableError`, and the walk continues. The name of each directory is appended to ``folders``.
+    `UnreadableError`, and the walk continues. The name of each directory and archive is appended to ``folders``.
     """
     folders = [] if folders is None else folders
     for name, file, size in _walk_files(path, unread, folders):
@@ -173,8 +173,10 @@ def _iter_file_sources(name: str, path: Path, size: int, folders: list[str]) -> 
     lower = name.lower()
     if lower.endswith(".zip"):
         yield from _iter_zip_sources(name, path, folders)
+        folders.append(name)
     elif lower.endswith(ARCHIVE_SUFFIXES):
         yield from _iter_tar_sources(name, path, size, folders)
+        folders.append(name)
     else:
         yield _make_source(name, size, partial(_open_regular_file, name, path))
 
