@@ -3,12 +3,13 @@
 The disk is in the ``dataDir`` and the ``dataLogDir`` of the server's zoo.cfg. A recording has other paths than the
 server, so a folder is matched by the ``myid`` beside it, or by the end of its path. If none matches, the only folder
 with such files takes its place. That is a doubt if anything suggests that the server reads another folder.
+Folders are compared by their `archive_paths`.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher
 from enum import Enum, auto
 from itertools import chain, product
@@ -43,6 +44,28 @@ class DiskLayout:
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
     assumed: str | None = None
     set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk
+    guess: Guess | None = None
+    is_disk_unknown: bool = False  # otherwise, a layout without files is an empty disk
+
+    def without_disk(self, *, is_disk_unknown: bool) -> DiskLayout:
+        """Return the layout in which every folder is a copy."""
+        folders: dict[str, list[Source]] = {}
+        for file in self.files:
+            folders.setdefault(str(PurePosixPath(file.name).parent), []).append(file)
+        copies = {**folders, **self.copies}
+        return DiskLayout(copies=copies, set_aside=self.set_aside, is_disk_unknown=is_disk_unknown)
+
+    def with_disk(self, copy: str) -> DiskLayout:
+        """Return the layout in which a copy is the disk."""
+        copies = self.without_disk(is_disk_unknown=False).join_copies()
+        return DiskLayout(copies.pop(copy), copies, set_aside=self.set_aside - {copy})
+
+    def with_copy(self, folder: str, files: Sequence[Source]) -> DiskLayout:
+        guess = self.guess and self.guess._replace(
+            readings=tuple(each.with_copy(folder, files) for each in self.guess.readings),
+            neutral=self.guess.neutral.with_copy(folder, files),
+        )
+        return replace(self, copies={**self.copies, folder: files}, guess=guess)
 
     def join_copies(self) -> dict[str, Sequence[Source]]:
         """Return the copies. A folder with only logs joins the one with only snapshots whose path is most similar."""
@@ -65,16 +88,17 @@ class DiskLayout:
         return joined
 
 
-def find_layouts(
-    files: DiscoveredFiles, sids: Iterable[int], read_errors: list[str]
-) -> dict[int, DiskLayout]:
-    """Return the servers' layouts. If several folders fit equally well, all are copies, and ``read_errors`` says so."""
-    matchers = {sid: _Matcher(files, sid, read_errors) for sid in sids}
-    usual = set[_Sign]().union(*(each.signs for each in matchers.values()))
-    return {sid: each.build_layout(usual - each.signs) for sid, each in matchers.items()}
+class Guess(NamedTuple):
+    """The possible layouts of a server whose disk no ``myid`` or zoo.cfg identifies."""
+
+    message: str  # names the folders, and says how to settle the question
+    readings: tuple[DiskLayout, ...]  # the best guess first
+    neutral: DiskLayout  # takes no folder for the disk
+    # Whether the evidence is for the first reading, and the others only keep the recording from being healthy.
+    is_settled: bool = False
 
 
-class _Sign(Enum):
+class Sign(Enum):
     """A sign that a folder is part of the disk. Servers are copied alike, so its absence on only some is a doubt."""
 
     MYID = auto()
@@ -94,11 +118,16 @@ class _DataRank(NamedTuple):
     has_myid: bool
 
 
-class _Matcher:
+class DiskMatcher:
     """Finds the disk of one server. A *folder* has data files, and its *root* is the folder that a zoo.cfg names."""
 
-    def __init__(self, files: DiscoveredFiles, sid: int, read_errors: list[str]) -> None:
-        self._sid, self._errors, self._note = sid, read_errors, files.misplaced_notes.get(sid)
+    def __init__(
+        self, files: DiscoveredFiles, sid: int, excluded: frozenset[PurePosixPath] = frozenset()
+    ) -> None:
+        self._files, self._sid, self._note = files, sid, files.misplaced_notes.get(sid)
+        self.excluded = excluded  # guesses that are taken to be wrong
+        # By guessed folder, all that could take its place, including itself. Complete after `build_layout`.
+        self.rivals: dict[PurePosixPath, list[PurePosixPath]] = {}
         self._real = files.real_folders
         self._real_data_folders = {PurePosixPath(each) for each in files.real_data_folders.get(sid, ())}
         self._stored = _resolve_folders(files.disks.get(sid, {}), self._real)
@@ -108,13 +137,61 @@ class _Matcher:
         self._data_dirs = [each.data for each in self._configured]
         self._log_dirs = {each.logs for each in self._configured if each.logs != each.data}
         self._myid = self._real.resolve(files.myids[sid]) if sid in files.myids else None
+        self._all_myids = {self._real.resolve(each) for each in files.all_myids.get(sid, ())}
         self._home = self._real.resolve(files.server_folders[sid]) if sid in files.server_folders else None
         self._empty = [self._real.resolve(each) for each in files.empty_folders.get(sid, ())]
         self._config_folders = [self._real.resolve(get_dirname(each)) for each in files.settings.by_path]
-        self._usable = [folder for folder in self._sources if not self._is_set_aside(folder)]
-        self.signs: set[_Sign] = set()
+        self._own_config_folders = [
+            self._real.resolve(get_dirname(each))
+            for each in files.settings.by_path
+            if files.settings.owners.get(each) == sid
+        ]
+        self._set_aside = [folder for folder in self._sources if self._is_set_aside(folder)]
+        self._usable = [
+            each for each in self._sources if each not in self._set_aside and each not in excluded
+        ]
+        self.signs: set[Sign] = set()
         self._data, self._data_dir = self._find_data_folder()
         self._logs = self._find_log_folder()
+
+    def exclude(self, folders: frozenset[PurePosixPath]) -> DiskMatcher:
+        return DiskMatcher(self._files, self._sid, folders)
+
+    def list_rivals(self) -> list[str]:
+        return sorted({self._show(folder) for folder in chain(*self.rivals.values())})
+
+    @property
+    def has_data_folder(self) -> bool:
+        return self._data is not None
+
+    @property
+    def is_identified(self) -> bool:
+        """Whether the folder with the snapshots has the ``myid`` or the name of the ``dataDir``."""
+        return self.has_data_folder and not self.signs.isdisjoint((Sign.MYID, Sign.DATA_DIR_NAME))
+
+    @property
+    def is_wiped_beside_myid(self) -> bool:
+        return any(
+            each / DATA_FOLDER in self._empty and not self._is_backup(each) for each in self._all_myids
+        )
+
+    def list_possible_disks(self) -> list[str]:
+        """Return the folders with snapshots that are set aside for a ``version-2`` which the recording lacks."""
+        if self.is_identified or self.is_wiped_beside_myid:
+            return []
+        return [
+            self._show(each)
+            for each in self._set_aside
+            if SNAPSHOT in self._kinds[each] and not self._is_archived_copy(each)
+        ]
+
+    def find_possible_copy(self, lacking: set[Sign]) -> str | None:
+        """Return the folder that is taken for the disk for want of another, if the disk may be wiped or left out."""
+        if self._data is None or self._is_beside_config(_get_root(self._data)):
+            return None
+        is_myid_alone = self._myid is not None and Sign.MYID in lacking
+        is_doubted = not self.is_identified and self._may_be_unread(self._data, lacking)
+        return self._show(self._data) if self.is_wiped_beside_myid or is_myid_alone or is_doubted else None
 
     def _find_data_folder(self) -> tuple[PurePosixPath | None, PurePosixPath | None]:
         """Return the folder with the snapshots and epoch files, and the ``dataDir``, which may have no such folder."""
@@ -122,13 +199,23 @@ class _Matcher:
         candidates = [each for each in self._usable if not self._has_only_logs(each) or self._has_myid(each)]
         if not candidates and not known_data_dir:
             candidates = self._usable  # the server may have lost all its other files
-        folder = self._choose(candidates, self._rank_data_folder)
+        if candidates or self.excluded:
+            # Which of several myids is the copy may itself be a guess.
+            candidates = [*candidates, *(each for each in self._set_aside if self._has_rival_myid(each))]
+        folder = self._choose(candidates, self._rank_data_folder, self._rules_out)
+        if folder and self._has_any_myid(folder) and not self._has_myid(folder):
+            self._myid = folder if folder in self._all_myids else _get_root(folder)
         data_dir = _get_root(folder) if folder else known_data_dir
         if folder and self._has_myid(folder):
-            self.signs.add(_Sign.MYID)
+            self.signs.add(Sign.MYID)
         if self._fit_data_dir(data_dir):
-            self.signs.add(_Sign.DATA_DIR_NAME)
+            self.signs.add(Sign.DATA_DIR_NAME)
         return folder, data_dir
+
+    def _has_rival_myid(self, folder: PurePosixPath) -> bool:
+        """Return whether a folder has its own ``myid``, and is set aside only because of another one."""
+        is_data_folder = folder.name == DATA_FOLDER and not self._is_archived_copy(folder)
+        return is_data_folder and self._has_any_myid(folder) and folder not in self.excluded
 
     def _find_log_folder(self) -> PurePosixPath | None:
         """Return the folder that has the name of a separate ``dataLogDir``."""
@@ -136,10 +223,14 @@ class _Matcher:
             each for each in self._usable if each != self._data and self._is_log_dir(each, self._data_dir)
         ]
         if named:
-            self.signs.add(_Sign.LOG_DIR_NAME)
-        return self._choose(named, lambda folder: (-len(folder.parts),))
+            self.signs.add(Sign.LOG_DIR_NAME)
+        return self._choose(named, lambda folder: (-len(folder.parts),), self._is_original_of)
 
-    def build_layout(self, lacking: set[_Sign]) -> DiskLayout:
+    def _is_original_of(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
+        """Return whether, of two folders that the zoo.cfg names, the other one is a backup."""
+        return self._is_backup(other) and not self._is_backup(folder)
+
+    def build_layout(self, lacking: set[Sign]) -> DiskLayout:
         """Return the layout, given the signs that only other servers have."""
         disk = [folder for folder in (self._data, self._logs) if folder]
         doubtful = [self._data] if self._data and self._may_be_unread(self._data, lacking) else []
@@ -151,7 +242,7 @@ class _Matcher:
             is_renamed_log_dir = kind == LOG and self._may_be_log_dir(folder, lacking)
             if not is_renamed_log_dir:
                 doubtful.append(folder)
-            elif _Sign.DATA_DIR_NAME in self.signs:
+            elif Sign.DATA_DIR_NAME in self.signs:
                 assumed = self._show(folder)
         copies = [folder for folder in self._sources if folder not in disk]
         if self._may_complete_disk(copies, disk):
@@ -163,11 +254,11 @@ class _Matcher:
             unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
-            set_aside=frozenset(self._show(folder) for folder in copies if folder not in self._usable),
+            set_aside=frozenset(self._show(folder) for folder in copies if folder in self._set_aside),
         )
 
     def _find_unnamed_part(
-        self, kind: str, disk: Sequence[PurePosixPath], lacking: set[_Sign]
+        self, kind: str, disk: Sequence[PurePosixPath], lacking: set[Sign]
     ) -> PurePosixPath | None:
         """Return the folder that has the disk's files of one kind, although no zoo.cfg names it."""
         candidates = [each for each in self._usable if self._can_supply(each, kind, disk, lacking)]
@@ -179,17 +270,53 @@ class _Matcher:
         return all(on_disk.isdisjoint(self._kinds[folder] - {EPOCH}) for folder in copies)
 
     def _choose(
-        self, folders: Sequence[PurePosixPath], rank: Callable[[PurePosixPath], tuple[int, ...]]
+        self,
+        folders: Sequence[PurePosixPath],
+        rank: Callable[[PurePosixPath], tuple[int, ...]],
+        rules_out: Callable[[PurePosixPath, PurePosixPath], bool] = lambda _one, _other: False,
     ) -> PurePosixPath | None:
-        """Return the folder with the highest rank, if there is exactly one."""
-        highest = max(map(rank, folders), default=None)
-        if len(best := [folder for folder in folders if rank(folder) == highest]) > 1:
-            self._errors.append(
-                f"server {self._sid} has data files in several directories ({', '.join(map(self._show, best))}); "
-                "supply its zoo.cfg and myid, or leave out those that it does not read"
-            )
-            return None
-        return best[0] if best else None
+        """Return the only folder that no other rules out. If several remain, guess by rank, and record the rivals."""
+        remaining = [
+            each for each in folders if not any(rules_out(other, each) for other in folders if other != each)
+        ]
+        remaining = remaining or list(folders)  # the evidence is contradictory
+        best = max(remaining, key=rank, default=None)
+        if best and len(remaining) > 1:
+            self.rivals[best] = remaining
+        return best
+
+    def _rules_out(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
+        """Return whether a ``myid`` or the zoo.cfg shows that the server starts from ``folder``, not from ``other``."""
+        has_myid, other_has_myid = self._has_any_myid(folder), self._has_any_myid(other)
+        if has_myid and not other_has_myid:
+            return not self._is_named_better(other, folder)
+        # A backup of a whole dataDir has its myid too, and may have its name.
+        is_other_backup = self._is_original_of(folder, other)
+        if other_has_myid and not has_myid:
+            return is_other_backup and self._is_named_better(folder, other)
+        is_identified = has_myid or self._fit_data_dir(_get_root(folder)) > 0
+        return self._is_named_better(folder, other) or (is_identified and is_other_backup)
+
+    def _is_named_better(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
+        """Return whether the zoo.cfg names ``folder`` rather than ``other``."""
+        root, other_root = _get_root(folder), _get_root(other)
+        if self._is_beside_config(root) != self._is_beside_config(other_root):
+            return self._is_beside_config(root)
+        fit, other_fit = self._fit_data_dir(root), self._fit_data_dir(other_root)
+        # Beside zk1/volume, the name of zk1/monday/data shows nothing, because a copy may keep the dataDir's name.
+        has_fewer_other_names = len(root.parts) - fit < len(other_root.parts) - other_fit
+        return fit > other_fit and has_fewer_other_names
+
+    def _is_beside_config(self, root: PurePosixPath) -> bool:
+        """Return whether a folder has the ``dataDir``'s name, and was copied together with the zoo.cfg."""
+        if not (fit := self._fit_data_dir(root)):
+            return False
+        copied = PurePosixPath(*root.parts[:-fit])
+        return any(each.is_relative_to(copied) for each in self._own_config_folders)
+
+    def _has_any_myid(self, folder: PurePosixPath) -> bool:
+        """Like `_has_myid`, but the ``myid`` may be one that seems to be a copy."""
+        return not self._all_myids.isdisjoint((folder, _get_root(folder)))
 
     def _show(self, folder: PurePosixPath) -> str:
         return str(PurePosixPath(self._stored[folder]))
@@ -262,7 +389,7 @@ class _Matcher:
             has_myid=has_myid,
         )
 
-    def _may_be_unread(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
+    def _may_be_unread(self, folder: PurePosixPath, lacking: set[Sign]) -> bool:
         """Return whether something suggests that the best data folder is not in the ``dataDir``."""
         root, has_myid = _get_root(folder), self._has_myid(folder)
         is_myid_beside_other = not has_myid and any(map(self._has_myid, self._usable))
@@ -274,11 +401,11 @@ class _Matcher:
             return lacks_data_folder and has_myid
         if self._myid and not has_myid:
             is_wiped_beside_myid = self._myid / DATA_FOLDER in self._empty
-            if is_wiped_beside_myid or _Sign.MYID in lacking:
+            if is_wiped_beside_myid or Sign.MYID in lacking:
                 return True
         # A copy of the dataDir is often named after its server.
         has_server_name = parse_server_number(root.name) is not None
-        return _Sign.DATA_DIR_NAME in lacking and not has_server_name
+        return Sign.DATA_DIR_NAME in lacking and not has_server_name
 
     def _is_backup(self, folder: PurePosixPath) -> bool:
         """Return whether a name suggests a backup. The folders that have a zoo.cfg, or that one names, do not count."""
@@ -300,14 +427,14 @@ class _Matcher:
         return any(each.parts[-len(own) :] == own for each in self._log_dirs)
 
     def _can_supply(
-        self, folder: PurePosixPath, kind: str, disk: Sequence[PurePosixPath], lacking: set[_Sign]
+        self, folder: PurePosixPath, kind: str, disk: Sequence[PurePosixPath], lacking: set[Sign]
     ) -> bool:
         """Return whether a folder that no zoo.cfg names may have the disk's files of one kind."""
         if folder in disk or self._kinds[folder] != {kind}:
             return False
         may_be_read = kind == LOG and self._may_be_log_dir(folder, lacking)
         # The recording keeps the server's names, so the server would not look for this version-2.
-        is_in_other_root = _Sign.DATA_DIR_NAME in self.signs and folder.name == DATA_FOLDER
+        is_in_other_root = Sign.DATA_DIR_NAME in self.signs and folder.name == DATA_FOLDER
         if is_in_other_root and not may_be_read:
             return False
         if disk and self._is_half_of_copy(folder, disk[0]):
@@ -326,18 +453,18 @@ class _Matcher:
         others = (each for each in self._sources if self._kinds[each] != self._kinds[folder])
         return any(count_shared(folder.parts, each.parts) > shared_with_disk for each in others)
 
-    def _may_be_log_dir(self, folder: PurePosixPath, lacking: set[_Sign]) -> bool:
+    def _may_be_log_dir(self, folder: PurePosixPath, lacking: set[Sign]) -> bool:
         """Return whether nothing contradicts that the recording has renamed the ``dataLogDir`` to this folder."""
         has_no_log_dir = bool(self._configured) and not self._log_dirs
         # A copy of the parent of both folders would have kept both names.
         have_one_parent = all(each.logs.parent == each.data.parent for each in self._configured)
         is_parent_copied = have_one_parent and self._fit_data_dir(self._data_dir) > 1
-        is_named_on_other_servers = _Sign.LOG_DIR_NAME in lacking
+        is_named_on_other_servers = Sign.LOG_DIR_NAME in lacking
         # Both folders have their own names, so the logs lie in the dataLogDir itself, where no server looks.
         is_outside_data_folder = (
             folder == _get_root(folder)
             and folder.name in {each.name for each in self._log_dirs}
-            and _Sign.DATA_DIR_NAME in self.signs
+            and Sign.DATA_DIR_NAME in self.signs
         )
         return not (
             has_no_log_dir

@@ -5,7 +5,7 @@ The earlier archive supplies only copies of the disks, and probes. Its logs and 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,7 +16,7 @@ from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.archive_marker import check_and_drop_markers
 from zabcheck.traces.ingest.config_files import read_config_files, select_latest_ensembles
 from zabcheck.traces.ingest.discovery import CONFIG_FILE_PATTERN, discover_files
-from zabcheck.traces.ingest.disk_images import find_layouts
+from zabcheck.traces.ingest.disk_guesses import find_layouts
 from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, get_dirname
 
@@ -57,7 +57,9 @@ class Archive:
     def find_disks(self) -> dict[int, Sequence[Source]]:
         """Return the files of each disk that its server is known to read."""
         layouts = find_layouts(self.files, self.files.disks, [])
-        return {sid: each.files for sid, each in layouts.items() if each.files and not each.unread}
+        return {
+            sid: each.files for sid, each in layouts.items() if each.files and not (each.unread or each.guess)
+        }
 
 
 def split_archives(
@@ -124,5 +126,5 @@ def add_copies(
     for sid, disk in archive.find_disks().items():
         if sid in layouts:
             files.disks[sid][folder := get_dirname(disk[0].name)] = [*disk]
-            result[sid] = replace(layouts[sid], copies={**layouts[sid].copies, folder: disk})
+            result[sid] = layouts[sid].with_copy(folder, disk)
     return result

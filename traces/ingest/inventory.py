@@ -87,6 +87,8 @@ def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
 
 def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport | None) -> bool:
     layout, folders = recording.layouts[sid], recording.find_folders(sid)
+    if layout.is_disk_unknown:
+        return False
     empty = recording.files.empty_folders.get(sid, ())
     return bool(
         any(file.basename.startswith("log.") for file in layout.files)

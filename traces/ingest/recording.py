@@ -53,7 +53,7 @@ from zabcheck.traces.ingest.config_files import (
 from zabcheck.traces.ingest.cut_lines import check_last_lines
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
-from zabcheck.traces.ingest.disk_images import DiskLayout, find_layouts
+from zabcheck.traces.ingest.disk_guesses import find_layouts
 from zabcheck.traces.ingest.earlier_archives import Archive, add_copies, split_archives
 from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
@@ -85,6 +85,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base, TreeFault
     from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.ingest.disk_images import DiskLayout
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
@@ -298,6 +299,10 @@ class OpenRecording:
     def list_final_disks(self) -> dict[int, Sequence[Source]]:
         """Return the files of each server's disk, if it has any, without those of copies."""
         return {sid: layout.files for sid, layout in self.layouts.items() if layout.files}
+
+    def with_layouts(self, layouts: Mapping[int, DiskLayout]) -> OpenRecording:
+        """Return the recording with other layouts for some servers."""
+        return replace(self, layouts={**self.layouts, **layouts})
 
     def scan_snapshot(self, source: Source) -> data_dir.SnapshotScan:
         """Return the scan of a snapshot, which is read only once."""

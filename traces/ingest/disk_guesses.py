@@ -1,0 +1,104 @@
+"""Finds each server's layout, and lists the other layouts that are possible if only a guess selects its disk.
+
+A folder's depth or a name such as ``backup`` is a guess. A ``myid`` or the name of the ``dataDir`` is evidence.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import islice, product
+from math import prod
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.ingest.archive_paths import strip_archive_suffix
+from zabcheck.traces.ingest.disk_images import DiskLayout, DiskMatcher, Guess, Sign
+from zabcheck.traces.ingest.owners import get_basename, parse_server_number
+from zabcheck.traces.ingest.settings import DATA_FOLDER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+
+# Each combination of the servers' layouts costs a validation. This is enough for three folders on three servers.
+MAX_READINGS = 27
+
+
+def find_layouts(
+    files: DiscoveredFiles, sids: Iterable[int], read_errors: list[str]
+) -> dict[int, DiskLayout]:
+    """Return the servers' layouts. If one of several folders must be guessed, all are copies, and an error says so."""
+    matchers = {sid: DiskMatcher(files, sid) for sid in sids}
+    usual = set[Sign]().union(*(each.signs for each in matchers.values()))
+    layouts = {sid: _find_layout(sid, matcher, usual, read_errors) for sid, matcher in matchers.items()}
+    for sid, archives in files.nested_archives.items():
+        is_disk_known = sid in matchers and matchers[sid].is_identified
+        suspects = [] if is_disk_known else [each for each in archives if _may_hold_disk(each, files, sid)]
+        read_errors += (
+            f"{each}: an archive within an archive is not read; unpack the outer one" for each in suspects
+        )
+        if suspects and sid in layouts:
+            layouts[sid] = layouts[sid].without_disk(is_disk_unknown=True)
+    return layouts
+
+
+def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: list[str]) -> DiskLayout:
+    lacking = usual - matcher.signs
+    layout = matcher.build_layout(lacking)
+    if matcher.rivals:
+        message = (
+            f"server {sid} has data files in several directories ({', '.join(matcher.list_rivals())}), and nothing "
+            "shows from which it starts; put its myid beside only that version-2, or leave out the others"
+        )
+        read_errors.append(message)
+        readings = tuple(islice(_list_layouts(matcher, usual), MAX_READINGS + 1))
+        unknown = layout.without_disk(is_disk_unknown=True)
+        return replace(unknown, guess=Guess(message, readings, unknown))
+    others = matcher.list_possible_disks()
+    if folder := matcher.find_possible_copy(lacking):
+        # No error yet, because a recovery plan can replace such a disk. See `DiskLayout.unread`.
+        message = _describe_possible_copies(sid, [folder, *others])
+        as_copy = layout.without_disk(is_disk_unknown=not matcher.is_wiped_beside_myid)
+        readings = (layout, as_copy, *map(layout.with_disk, others))
+        return replace(layout, guess=Guess(message, readings, as_copy))
+    if others and not matcher.has_data_folder:
+        # A server that runs has a version-2, so a healthy ensemble suggests that the recording has renamed it.
+        readings = (layout, *map(layout.with_disk, others))
+        unknown = layout.without_disk(is_disk_unknown=True)
+        guess = Guess(_describe_possible_copies(sid, others), readings, unknown, is_settled=True)
+        return replace(layout, guess=guess)
+    return layout
+
+
+def _describe_possible_copies(sid: int, folders: list[str]) -> str:
+    return (
+        f"nothing shows whether server {sid} starts from {', '.join(folders)}, which may be a copy; "
+        "supply the version-2 from which it starts with its myid beside it, or leave out the copy"
+    )
+
+
+def _list_layouts(best: DiskMatcher, usual: set[Sign]) -> Iterator[DiskLayout]:
+    """Yield the layout of the best guess, and then those in which some guesses are wrong."""
+    matchers, seen = [best], {best.excluded}
+    for matcher in matchers:
+        yield matcher.build_layout(usual - matcher.signs)
+        for excluded in (matcher.excluded | {folder} for folder in matcher.rivals):
+            if excluded not in seen:
+                seen.add(excluded)
+                matchers.append(matcher.exclude(excluded))
+
+
+def _may_hold_disk(archive: str, files: DiscoveredFiles, sid: int | None) -> bool:
+    """Return whether the name of an unread archive, or a ``myid`` without data, suggests that it has a disk."""
+    name = strip_archive_suffix(get_basename(archive)) or ""
+    roots = {path.name for each in files.settings.list_folders(sid or 0) for path in each}
+    has_disk_name = DATA_FOLDER in name or name in {"data", *roots} or parse_server_number(name) is not None
+    return has_disk_name or (sid in files.myids and sid not in files.disks)
+
+
+def list_readings(guesses: Mapping[int, Guess]) -> list[dict[int, DiskLayout]] | None:
+    """Return each combination of possible layouts, with the best guess first, or ``None`` if there are too many."""
+    options = [each.readings for each in guesses.values()]
+    if prod(map(len, options)) > MAX_READINGS:
+        return None
+    return [dict(zip(guesses, each, strict=True)) for each in product(*options)]
