@@ -131,7 +131,10 @@ def compare(old: str, new: str, inputs: Inputs, work: Path, *, is_identical: boo
     count = 0
     for name in inputs:
         pair = before[name], after[name]
-        if lines := list(list_differences(*(pair if is_identical else map(summarize, pair)))):
+        compared = pair if is_identical else [summarize(each) for each in pair]
+        if not is_identical and "safety" not in before[name]:
+            compared[1]["safety"] = None  # releases before 0.6.0 lack the key
+        if lines := list(list_differences(*compared)):
             count += 1
             headlines = [each.get("headline") or each.get("error", "").strip() for each in pair]
             print(name, *lines[:MAX_SHOWN_VALUES], f"old: {headlines[0]}", f"new: {headlines[1]}", sep="\n  ")  # noqa: T201
