@@ -50,7 +50,7 @@ def pack(folder: Path, random: Random) -> Path:
     archive = folder.with_name(folder.name + random.choice(SUFFIXES))
     top = random.choice([folder.name, f"./{folder.name}", "."])
     if archive.suffix == ".zip":
-        with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as packed:
+        with zipfile.ZipFile(archive, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as packed:
             for path in sorted(folder.rglob("*")) if top == "." else [folder, *sorted(folder.rglob("*"))]:
                 packed.write(path, Path(top, path.relative_to(folder)))
     else:

@@ -11,6 +11,7 @@ from tests.traces.restart.ensembles import Server, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.stored_forms import check_forms, find_fault, list_records, pack
 from zabcheck import validate
+from zabcheck.cli.main import main
 from zabcheck.traces.ingest.archive_paths import unpack_path
 from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.results.status import ProblemKind
@@ -175,6 +176,12 @@ def test_divergence_is_reported_only_if_every_choice_shows_it(source, status, tm
     (root / "s2/data/myid").unlink()
     (root / "s2/data").rename(root / "s2/backup")
     assert validate(root).status == status
+    events = tmp_path / "events.jsonl"
+    code = main(["trace", str(root), "--output", str(events)])
+    if status == "diverged":
+        assert (code, validate(events).status) == (0, "diverged")
+    else:
+        assert (code, events.exists()) == (2, False)
 
 
 @pytest.mark.parametrize(
