@@ -92,8 +92,11 @@ def _may_hold_disk(archive: str, files: DiscoveredFiles, sid: int | None) -> boo
     """Return whether the name of an unread archive, or a ``myid`` without data, suggests that it has a disk."""
     name = strip_archive_suffix(get_basename(archive)) or ""
     roots = {path.name for each in files.settings.list_folders(sid or 0) for path in each}
-    has_disk_name = DATA_FOLDER in name or name in {"data", *roots} or parse_server_number(name) is not None
-    return has_disk_name or (sid in files.myids and sid not in files.disks)
+    if DATA_FOLDER in name or name in {"data", *roots}:
+        return True
+    may_be_text_log = "log" in name.lower()  # logging libraries can zip each rotated file
+    has_only_myid = sid in files.myids and sid not in files.disks
+    return not may_be_text_log and (has_only_myid or parse_server_number(name) is not None)
 
 
 def list_readings(guesses: Mapping[int, Guess]) -> list[dict[int, DiskLayout]] | None:

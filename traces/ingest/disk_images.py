@@ -295,7 +295,9 @@ class DiskMatcher:
         if other_has_myid and not has_myid:
             return is_other_backup and self._is_named_better(folder, other)
         is_identified = has_myid or self._fit_data_dir(_get_root(folder)) > 0
-        return self._is_named_better(folder, other) or (is_identified and is_other_backup)
+        # Users add a copy to the folder of a server, whose own version-2 and myid are at its top.
+        contains_other = has_myid and other.is_relative_to(_get_root(folder))
+        return self._is_named_better(folder, other) or contains_other or (is_identified and is_other_backup)
 
     def _is_named_better(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
         """Return whether the zoo.cfg names ``folder`` rather than ``other``."""

@@ -131,6 +131,19 @@ def test_myid_or_config_identifies_the_disk(root):
     assert find_disk(root) == ({"s2/data/version-2"}, ())
 
 
+def test_copy_with_a_myid_in_the_folder_of_a_server_is_no_guess(root):
+    (root / "images/s2").rename(root / "s2/2027-01-01")
+    shutil.copy(root / "s2/myid", root / "s2/2027-01-01")
+    assert find_disk(root) == ({"s2/version-2"}, ())
+
+
+def test_zipped_rotation_within_an_archive_is_no_disk(root):
+    shutil.rmtree(root / "s1/version-2")
+    shutil.make_archive(root / "s1/zookeeper-1.log", "zip", root / "s1", "zoo.cfg")
+    (error,) = open_recording([str(pack(root, Random(0)))]).read_errors
+    assert "may be a server's newest log" in error
+
+
 @pytest.mark.slow
 def test_archive_within_an_archive_does_not_hide_a_disk(tmp_path):
     root = unpack("diverged", tmp_path)
