@@ -115,16 +115,21 @@ def find_disk(home: Path) -> Path | None:
 def write_earlier_copy(disk: Path, target: Path, random: Random) -> None:
     """Copy a ``version-2`` as it was before its later transactions, with the epoch of the last one that remains."""
     files = {path: int(match[1], 16) for path in disk.iterdir() if (match := _parse_data_name(path.name))}
-    logged = sorted(zxid for path in files if path.name.startswith("log.") for zxid, _ in list_records(path))
+    logs = sorted((path for path in files if path.name.startswith("log.")), key=files.__getitem__)
+    logged = [zxid for log in logs for zxid, _ in list_records(log)]
+    if logged != sorted(logged):
+        # After ZOOKEEPER-4541, records are out of order, and no cut at one zxid gives a state that the disk had.
+        shutil.copytree(disk, target)
+        return
     first_snapshot = min(
         (zxid for path, zxid in files.items() if path.name.startswith("snapshot.")), default=0
     )
-    # A snapshot may have later transactions than its name says, so the copy has only the first, and many records.
     later = [zxid for zxid in logged if zxid > first_snapshot]
     last = random.choice(later[len(later) // 2 :]) if later else max(files.values(), default=0)
     target.mkdir(parents=True, exist_ok=True)
     for path, zxid in files.items():
-        if path.name.startswith("snapshot.") and zxid == first_snapshot:
+        # A snapshot may cover a gap in the logs, so the copy needs all that had been written.
+        if path.name.startswith("snapshot.") and zxid <= last:
             shutil.copy(path, target)
         elif path.name.startswith("log.") and (
             ends := [end for each, end in list_records(path) if each <= last]
