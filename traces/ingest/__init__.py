@@ -4,9 +4,9 @@
 archive. `discovery` classifies the files and assigns them to servers, `duplicate_ids` detects servers that share an
 id, and `deduplication` selects one source for each track. `config_files`, `server_lists` and `member_inference`
 determine the ensemble. `disk_images` tells each server's disk from its copies, by its `settings` and `archive_paths`,
-and `disk_guesses` lists the alternatives if it must guess. `log_events` parses a rotated log. `recording` combines
-these into an `OpenRecording`, and `redaction` replaces identifying data in it. An *event file* is a recording that is
-stored as events (JSON Lines).
+and returns a `disk_layout`. `disk_guesses` lists the alternatives if it must guess. `log_events` parses a rotated log,
+and `cut_lines` finds a last line that is cut off. `recording` combines these into an `OpenRecording`, and `redaction`
+replaces identifying data in it. An *event file* is a recording that is stored as events (JSON Lines).
 
 May import `checker`, `model`, `formats`, msgspec and, within `traces`, the event schema, `membership`,
 `readers`, `history` and `results`.

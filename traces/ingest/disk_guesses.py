@@ -11,7 +11,8 @@ from math import prod
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.ingest.archive_paths import strip_archive_suffix
-from zabcheck.traces.ingest.disk_images import DiskLayout, DiskMatcher, Guess, Sign
+from zabcheck.traces.ingest.disk_images import DiskMatcher, Sign
+from zabcheck.traces.ingest.disk_layout import DiskLayout, Guess
 from zabcheck.traces.ingest.owners import get_basename, parse_server_number
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 

@@ -9,93 +9,23 @@ Folders are compared by their `archive_paths`.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field, replace
-from difflib import SequenceMatcher
 from enum import Enum, auto
-from itertools import chain, product
+from itertools import chain
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.traces.ingest.archive_paths import find_archive
+from zabcheck.traces.ingest.disk_layout import EPOCH, LOG, SNAPSHOT, DiskLayout
 from zabcheck.traces.ingest.owners import get_dirname, parse_server_number
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER, count_shared, measure_fit
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.archive_paths import RealFolders
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
-
-LOG, SNAPSHOT, EPOCH = "log", "snapshot", "epoch"
-
-
-@dataclass(frozen=True)
-class DiskLayout:
-    """The data files of one server."""
-
-    files: Sequence[Source] = ()
-    copies: Mapping[str, Sequence[Source]] = field(default_factory=dict)  # by folder
-    # A folder that the server may not read, although it has no other with such files.
-    unread: str | None = None
-    # A folder whose files stop the server (``FileTxnSnapLog.checkSnapDir``, ``checkLogDir``), or a note on them.
-    misplaced: str | None = None
-    # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
-    assumed: str | None = None
-    set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk
-    guess: Guess | None = None
-    is_disk_unknown: bool = False  # otherwise, a layout without files is an empty disk
-
-    def without_disk(self, *, is_disk_unknown: bool) -> DiskLayout:
-        """Return the layout in which every folder is a copy."""
-        folders: dict[str, list[Source]] = {}
-        for file in self.files:
-            folders.setdefault(str(PurePosixPath(file.name).parent), []).append(file)
-        copies = {**folders, **self.copies}
-        return DiskLayout(copies=copies, set_aside=self.set_aside, is_disk_unknown=is_disk_unknown)
-
-    def with_disk(self, copy: str) -> DiskLayout:
-        """Return the layout in which a copy is the disk."""
-        copies = self.without_disk(is_disk_unknown=False).join_copies()
-        return DiskLayout(copies.pop(copy), copies, set_aside=self.set_aside - {copy})
-
-    def with_copy(self, folder: str, files: Sequence[Source]) -> DiskLayout:
-        guess = self.guess and self.guess._replace(
-            readings=tuple(each.with_copy(folder, files) for each in self.guess.readings),
-            neutral=self.guess.neutral.with_copy(folder, files),
-        )
-        return replace(self, copies={**self.copies, folder: files}, guess=guess)
-
-    def join_copies(self) -> dict[str, Sequence[Source]]:
-        """Return the copies. A folder with only logs joins the one with only snapshots whose path is most similar."""
-        kinds = {
-            name: {file.basename.partition(".")[0] for file in files} & {LOG, SNAPSHOT}
-            for name, files in self.copies.items()
-        }
-        halves = ([name for name in kinds if kinds[name] == {kind}] for kind in (SNAPSHOT, LOG))
-        joined, used = dict(self.copies), set[str]()
-        for data, logs in sorted(
-            product(*halves),
-            key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio(),
-        ):
-            if used.isdisjoint((data, logs)):
-                joined[data] = [
-                    *joined[data],
-                    *(file for file in joined.pop(logs) if file.basename not in EPOCH_FILES),
-                ]
-                used |= {data, logs}
-        return joined
-
-
-class Guess(NamedTuple):
-    """The possible layouts of a server whose disk no ``myid`` or zoo.cfg identifies."""
-
-    message: str  # names the folders, and says how to settle the question
-    readings: tuple[DiskLayout, ...]  # the best guess first
-    neutral: DiskLayout  # takes no folder for the disk
-    # Whether the evidence is for the first reading, and the others only keep the recording from being healthy.
-    is_settled: bool = False
 
 
 class Sign(Enum):

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
-    from zabcheck.traces.ingest.disk_images import DiskLayout
+    from zabcheck.traces.ingest.disk_layout import DiskLayout
     from zabcheck.traces.membership.members import RecordedEnsemble
 
 

@@ -85,7 +85,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base, TreeFault
     from zabcheck.traces.history.server import ServerHistory
-    from zabcheck.traces.ingest.disk_images import DiskLayout
+    from zabcheck.traces.ingest.disk_layout import DiskLayout
     from zabcheck.traces.ingest.redaction import Redactor
     from zabcheck.traces.ingest.settings import Folders
     from zabcheck.traces.membership.members import RecordedEnsemble
