@@ -13,7 +13,7 @@ from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Recording
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME
-from zabcheck.traces.readers.logs.json_layout import is_complete_json_line
+from zabcheck.traces.readers.logs.json_layout import is_complete_json_line, is_cut_json_line
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
@@ -48,7 +48,8 @@ def describe_cut_line(source: Source) -> str:
 
 
 def ends_in_cut_event(source: Source) -> bool:
-    return json_lines.is_cut_off(_read_after_last_line_end(source))
+    line = _read_last_line(source)
+    return not line.endswith(b"\n") and json_lines.is_cut_off(line)  # with a line end, it is an error
 
 
 def _is_export(source: Source) -> bool:
@@ -64,22 +65,22 @@ def _is_json_log(log: ServerLog) -> bool:
 
 
 def _ends_in_cut_log_line(log: ServerLog) -> bool:
+    line = _read_last_line(log)
+    if line.endswith(b"\n"):  # which a collector may add to a part of a line
+        return is_cut_json_line(line)
     # The cut may be within a collector's prefix, before the object opens.
-    rest = _read_after_last_line_end(log).strip()
-    return bool(rest) and not is_complete_json_line(rest)
+    return bool(line.strip()) and not is_complete_json_line(line)
 
 
-def _read_after_last_line_end(source: Source) -> bytes:
-    """Return the bytes after the file's last line end, or none if the file is damaged, which its reader reports."""
+def _read_last_line(source: Source) -> bytes:
+    """Return the file's last line with its line end, or nothing if the file is damaged, which its reader reports."""
     with suppress(UnreadableError), source.open() as stream:
         if source.size and stream.seekable():
-            stream.seek(source.size - 1)
-            if stream.read(2) == b"\n":
-                return b""
             stream.seek(max(0, source.size - JSON_LINE_LENGTH.maximum))
-        rest = b""
+        line = b""
         for chunk in iter(partial(stream.read, CHUNK_SIZE), b""):
             report_reading()
-            rest = (rest + chunk).rpartition(b"\n")[2][: JSON_LINE_LENGTH.maximum]
-        return rest
+            text = line + chunk
+            line = text[text.rfind(b"\n", 0, -1) + 1 :][: JSON_LINE_LENGTH.maximum]
+        return line
     return b""

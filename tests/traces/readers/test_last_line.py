@@ -169,6 +169,13 @@ def test_cut_last_line_is_mentioned(reader, cut):
         assert caught.value.hint
 
 
+@pytest.mark.parametrize("kind", ["ECS log", "prefixed log"])
+def test_cut_log_line_is_mentioned_if_a_collector_has_ended_it(kind):
+    *others, last = READERS[kind].lines
+    _, notes = read_recording(save(terminate([*others, last[:-5]])))
+    assert "the last line of lines.jsonl is cut off" in notes
+
+
 @pytest.mark.parametrize("name", ["lines.jsonl.gz", "all.zip", "all.tgz"])
 @pytest.mark.parametrize("kind", ["events", "ECS log"])
 def test_compression_changes_nothing(kind, name):
