@@ -219,7 +219,10 @@ def add_advice(
     elif plan and known.repair and lacks_only_config(plan):
         repairs = {known.repair.server or 0: known.repair}
     recoveries = tuple(replace(each, advice=repairs.get(each.server)) for each in outcome.recoveries)
-    if advice and advice.kind in HOLDS and outcome.status is Status.HEALTHY and not known.is_serving:
+    holds_back_servers = advice is not None and advice.kind in HOLDS and not known.is_serving
+    # An outage is safe, unless the search for a plan has found signs of harm that no rule reports.
+    is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
+    if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
     if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan

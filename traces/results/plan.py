@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.results.restart import DiskKind
+from zabcheck.traces.results.restart import START_ONLY_DOUBTS, DiskKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -164,6 +164,11 @@ class RecoveryPlan:
     @property
     def changes_files(self) -> bool:
         return bool(self.choices or (self.procedure and self.procedure.changes_files))
+
+    @property
+    def suspects_harm(self) -> bool:
+        """Whether every procedure gives up data, or a doubt leaves open that data is lost or wrong."""
+        return bool(self.choices) or any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
 
     @property
     def is_urgent(self) -> bool:

@@ -150,6 +150,18 @@ MISSING_DATA_DOUBTS = (
     DoubtKind.LATER_FILE,
     DoubtKind.LATER_LOG,
 )
+# These say nothing against the supplied data. Any other doubt may mean that data is lost or wrong.
+START_ONLY_DOUBTS = (
+    DoubtKind.PENDING_RECONFIG,
+    DoubtKind.ORACLE,
+    DoubtKind.UNMODELED_SETTING,
+    DoubtKind.MISSING_DIRECTORY,
+    DoubtKind.NO_QUORUM,
+    DoubtKind.UNKNOWN_OPERATION,
+    DoubtKind.UNKNOWN_VOTERS,
+    DoubtKind.CANNOT_START,
+    DoubtKind.UNKNOWN_FOLDERS,
+)
 
 
 @dataclass(frozen=True)
