@@ -44,6 +44,7 @@ MAX_CONTEXT_EVENTS = 1000
 # After this much silence, events that the parser holds back for a later line are emitted as they are.
 FLUSH_AFTER_SECONDS = 5.0
 UNREAD_BACKLOG = "stopped before the end of the existing logs"
+ONLY_LOGS_FOLLOWED = "`--follow` checks only the server logs; omit it to check the other files too"
 UNCHECKED_HISTORY = "`--follow` does not check the Jepsen history; omit it, or name only the server logs"
 
 
@@ -195,9 +196,10 @@ class LiveValidator:
         for file in files:
             if file.scan:
                 file.scan.clear()
-        return add_ingest_remarks(
-            _renew_cut_notes(self.recording, files), self.compute_outcome(is_final=True)
-        )
+        recording, found = _renew_cut_notes(self.recording, files), self.recording.files
+        if found.disks or found.histories or found.captures or found.event_files:
+            recording = replace(recording, notes=(*recording.notes, ONLY_LOGS_FOLLOWED))
+        return add_ingest_remarks(recording, self.compute_outcome(is_final=True))
 
     def compute_outcome(self, *, is_final: bool = False) -> Outcome:
         """Return the outcome as if the logs ended now. Only a final one may need to read the logs again.
