@@ -108,6 +108,8 @@ class Recording(Base, tag="recording"):
     """The time of the last line in each server's log. That line may have no event, but shows that the server ran."""
     tree_faults: tuple[TreeFault, ...] = ()
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
+    has_doubtful_files: bool = False
+    """Whether the exported recording had an unusable file, a guessed disk, or disks without a known safe start."""
 
 
 class Unrecognised(Base, tag="unrecognised"):

@@ -96,6 +96,7 @@ if TYPE_CHECKING:
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
+DOUBTFUL_EXPORT = "the exported recording had an unusable file or a doubtful disk; validate its own files"
 
 
 @dataclass(frozen=True)
@@ -184,7 +185,9 @@ class OpenRecording:
             track="recording", seq=0, release=self.members.release, made_by=EXPORTER_NAME, **membership
         )
 
-    def export_events(self, tree_faults: Iterable[TreeFault] = ()) -> Iterator[Base]:
+    def export_events(
+        self, tree_faults: Iterable[TreeFault] = (), *, has_doubtful_files: bool = False
+    ) -> Iterator[Base]:
         """Yield the recording in its stored form: the header, then every event of every view once."""
         if self.model_name is not None:
             yield from self.read_events()  # only the stored header names the model
@@ -196,7 +199,12 @@ class OpenRecording:
         release = None if self.members.is_release_assumed else self.members.release
         faults = tuple(sorted(self.stored_tree_faults.union(tree_faults)))
         header = structs.replace(
-            self.build_header(), release=release, logs=self.log_counts, log_ends=ends, tree_faults=faults
+            self.build_header(),
+            release=release,
+            logs=self.log_counts,
+            log_ends=ends,
+            tree_faults=faults,
+            has_doubtful_files=has_doubtful_files,
         )
         yield header
         yield from (event for event in self.read_events() if event.track != header.track)
@@ -386,6 +394,8 @@ def open_recording(
 
     headers = list(filter(None, map(_read_header, files.event_files)))
     header = next(iter(headers), None)
+    if any(each.has_doubtful_files for each in headers):
+        read_errors.append(DOUBTFUL_EXPORT)
     is_release_given = bool(release)
     release, remark = _resolve_release(files, header, release)
     if remark:

@@ -190,11 +190,8 @@ def test_divergence_is_reported_only_if_every_choice_shows_it(source, status, tm
     (root / "s2/data").rename(root / "s2/backup")
     assert validate(root).status == status
     events = tmp_path / "events.jsonl"
-    code = main(["trace", str(root), "--output", str(events)])
-    if status == "diverged":
-        assert (code, validate(events).status) == (0, "diverged")
-    else:
-        assert (code, events.exists()) == (2, False)
+    assert main(["trace", str(root), "--output", str(events)]) == 0
+    assert validate(events).status == status
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,59 @@
+"""A recording whose safety is undecided does not become safe by losing evidence."""
+
+import shutil
+
+import pytest
+
+from tests.stored_recordings import ROOT
+from tests.traces.ingest.test_stored_forms import replace_by_tar, unpack
+from zabcheck import validate
+from zabcheck.cli.main import main
+from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.live import ONLY_LOGS_FOLLOWED, LiveValidator
+
+pytestmark = pytest.mark.slow
+
+
+def truncate_archive(data):
+    replace_by_tar(data / "version-2")
+    archive = data / "version-2.tar.gz"
+    archive.write_bytes(archive.read_bytes()[:100])
+
+
+def wipe_beside_backup(data):
+    shutil.copytree(data / "version-2", data.parent / "backup/version-2")
+    shutil.rmtree(data / "version-2")
+    (data / "version-2").mkdir()
+
+
+def hide_among_copies(data):
+    (data / "myid").unlink()
+    shutil.copytree(data.parent.parent / "s1/data/version-2", data.parent / "a/version-2")
+    data.rename(data.parent / "b")
+
+
+@pytest.mark.parametrize("spoil", [truncate_archive, wipe_beside_backup, hide_among_copies])
+def test_an_export_keeps_the_doubt_about_a_diverged_disk(spoil, tmp_path):
+    root, events = unpack("diverged", tmp_path), tmp_path / "events.jsonl"
+    spoil(root / "s2/data")
+    assert main(["trace", str(root), "--output", str(events)]) == 0
+    assert "safe" not in (validate(root).safety, validate(events).safety)
+
+
+@pytest.fixture
+def outage(tmp_path):
+    shutil.unpack_archive(ROOT / "src/zabcheck/recordings/lost-volume.zip", tmp_path / "r")
+    return tmp_path / "r"
+
+
+def test_an_outage_is_not_safe_if_no_disk_has_a_logged_write(outage):
+    for path in list(outage.rglob("version-2/log.*")):
+        path.unlink()
+    outcome = validate(outage)
+    assert (outcome.status, outcome.safety) == ("outage", "undecided")
+
+
+def test_following_says_that_it_skips_the_disks(outage):
+    live = LiveValidator(open_recording([str(outage)]))
+    list(live.poll_events())
+    assert ONLY_LOGS_FOLLOWED in live.finish().remarks
