@@ -10,16 +10,14 @@ from itertools import islice, product
 from math import prod
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.ingest.archive_paths import strip_archive_suffix
 from zabcheck.traces.ingest.disk_images import DiskMatcher, Sign
 from zabcheck.traces.ingest.disk_layout import DiskLayout, Guess
-from zabcheck.traces.ingest.owners import get_basename, parse_server_number
-from zabcheck.traces.ingest.settings import DATA_FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.unread_archives import UnreadArchive
 
 # Each combination of the servers' layouts costs a validation. This is enough for three folders on three servers.
 MAX_READINGS = 27
@@ -32,14 +30,10 @@ def find_layouts(
     matchers = {sid: DiskMatcher(files, sid) for sid in sids}
     usual = set[Sign]().union(*(each.signs for each in matchers.values()))
     layouts = {sid: _find_layout(sid, matcher, usual, read_errors) for sid, matcher in matchers.items()}
-    for sid, archives in files.nested_archives.items():
-        is_disk_known = sid in matchers and matchers[sid].is_identified
-        suspects = [] if is_disk_known else [each for each in archives if _may_hold_disk(each, files, sid)]
-        read_errors += (
-            f"{each}: an archive within an archive is not read; unpack the outer one" for each in suspects
-        )
-        if suspects and sid in layouts:
-            layouts[sid] = layouts[sid].without_disk(is_disk_unknown=True)
+    for sid, layout in layouts.items():
+        archives = (each for each in files.unread_archives if each.owner in (sid, None))
+        if any(_may_hold_disk(each, matchers[sid], layout) for each in archives):
+            layouts[sid] = layout.without_disk(is_disk_unknown=True)
     return layouts
 
 
@@ -89,15 +83,11 @@ def _list_layouts(best: DiskMatcher, usual: set[Sign]) -> Iterator[DiskLayout]:
                 matchers.append(matcher.exclude(excluded))
 
 
-def _may_hold_disk(archive: str, files: DiscoveredFiles, sid: int | None) -> bool:
-    """Return whether the name of an unread archive, or a ``myid`` without data, suggests that it has a disk."""
-    name = strip_archive_suffix(get_basename(archive)) or ""
-    roots = {path.name for each in files.settings.list_folders(sid or 0) for path in each}
-    if DATA_FOLDER in name or name in {"data", *roots}:
-        return True
-    may_be_text_log = "log" in name.lower()  # logging libraries can zip each rotated file
-    has_only_myid = sid in files.myids and sid not in files.disks
-    return not may_be_text_log and (has_only_myid or parse_server_number(name) is not None)
+def _may_hold_disk(archive: UnreadArchive, matcher: DiskMatcher, layout: DiskLayout) -> bool:
+    """Return whether an unread archive may hold a part of the disk, which is unlikely far from a known one."""
+    has_logs = any(file.basename.startswith("log.") for file in layout.files)
+    is_disk_known = matcher.is_identified and has_logs and layout.guess is None
+    return archive.is_in_server_folder or not is_disk_known
 
 
 def list_readings(guesses: Mapping[int, Guess]) -> list[dict[int, DiskLayout]] | None:

@@ -70,6 +70,10 @@ class UnreadFiles:
             self._compare_times(source, read_preview(source, SAMPLE_BYTES))
         )
 
+    def is_older(self, log: Source) -> bool:
+        """Return whether a small log has timestamps, and none is later than the logs of its server that were read."""
+        return set(self._compare_times(log, read_preview(log, MAX_DECODED_BYTES))) == {False}
+
     def explain(self, source: Source) -> UnreadableError | None:
         """Return the error for an unrecognized file that may be a server's newest log."""
         if source.basename.startswith("."):

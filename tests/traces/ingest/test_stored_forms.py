@@ -1,7 +1,8 @@
 """How the files were copied decides neither a loss nor a pass."""
 
 import shutil
-from pathlib import PurePosixPath
+import tarfile
+from pathlib import Path, PurePosixPath
 from random import Random
 
 import pytest
@@ -119,6 +120,45 @@ def test_wiped_disks_beside_their_archives_are_not_started(tmp_path):
     result = check(root, transactions=0)
     assert result.verdict != "holds"
     assert [each.kind for each in result.restart.disks[:2]] == ["empty", "empty"]
+
+
+@pytest.mark.parametrize("name", ["version-2", "disk", "zookeeper-logs"])
+@pytest.mark.parametrize("form", ["xztar", "bztar", "nested gztar", "nested tar", "nested zip", "7z"])
+def test_no_copy_replaces_the_disk_in_an_unread_archive(name, form, root):
+    home = root / "s2"
+    if form == "7z":
+        (home / f"{name}.7z").write_bytes(b"7z\xbc\xaf")
+    else:
+        shutil.make_archive(home / name, form.removeprefix("nested "), home, "version-2")
+    shutil.rmtree(home / "version-2")
+    if form.startswith("nested"):
+        root = Path(shutil.make_archive(root.with_name("outer"), "tar", root))
+    folders, (error,) = find_disk(root)
+    assert (folders, f"s2/{name}." in error) == (set(), True)
+
+
+@pytest.mark.parametrize(
+    ("archive", "members", "is_unusable"),
+    [
+        ("s2/monday", ["version-2", "myid", "zoo.cfg"], False),
+        ("s2/monday", ["version-2", "peers.pcap"], True),
+        ("evidence", ["peers.pcap"], True),
+        ("images/s2-monday", ["version-2"], True),
+        ("apache-zookeeper-3.8.0-bin", ["zookeeper.jar", "zoo_sample.cfg", "README.md"], False),
+    ],
+)
+def test_unread_archive_is_harmless_only_on_evidence(archive, members, is_unusable, root):
+    source = shutil.copytree(root / "s2", root.with_name("members"))
+    (source / "peers.pcap").write_bytes(b"\xd4\xc3\xb2\xa1")
+    (source / "zookeeper.jar").write_bytes(b"PK\3\4")
+    (source / "zoo_sample.cfg").write_text("dataDir=/tmp/zookeeper\n")
+    (source / "README.md").write_text("ZooKeeper\n")
+    with tarfile.open(root / f"{archive}.tar.bz2", "w:bz2") as packed:
+        for name in members:
+            packed.add(source / name, name)
+    folders, errors = find_disk(root)
+    assert [f"{archive}.tar.bz2: " in each for each in errors] == [True] * is_unusable
+    assert folders == {"s2/version-2"}
 
 
 def test_myid_or_config_identifies_the_disk(root):

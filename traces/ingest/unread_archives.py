@@ -1,0 +1,100 @@
+"""Judges the archives that are not read, because they are nested or have an unsupported compression.
+
+Such an archive is an unusable file, unless something shows that it cannot matter.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, auto
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.archive_members import is_packed, read_members
+from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER
+from zabcheck.traces.ingest.unread_logs import CONTROL_PATTERN, LOG_NAME_PATTERN, SAMPLE_BYTES
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from zabcheck.formats.streams.source import Source
+
+# For the formats whose content is not recognized, such as a .tar.lzma or an encrypted archive.
+ARCHIVE_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst|zip|7z|rar|cpio)(?:\..*)?$", re.IGNORECASE)
+TAR_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst)(?:\.|$)", re.IGNORECASE)
+
+
+class Content(Enum):
+    """What a member of an archive would add to the recording."""
+
+    NOTHING = auto()
+    SETTINGS = auto()  # a ``myid`` or a zoo.cfg
+    DATA = auto()  # a file of a ``version-2``
+    OTHER_EVIDENCE = auto()
+    UNKNOWN = auto()
+
+
+class UnreadArchive(NamedTuple):
+    """An archive that may hold data files."""
+
+    name: str
+    owner: int | None
+    is_in_server_folder: bool
+
+
+def is_archive(source: Source) -> bool:
+    """Return whether a file packs other files. A jar has only code, and macOS stores attributes under ``._``."""
+    if source.basename.endswith(".jar") or source.basename.startswith("._"):
+        return False
+    try:
+        with source.open() as stream:
+            head = stream.read(SAMPLE_BYTES)
+    except UnreadableError:
+        return True
+    is_text = bool(head) and not CONTROL_PATTERN.search(head)  # such as the checksum in X.tar.gz.sha512
+    return is_packed(head) or (bool(ARCHIVE_NAME_PATTERN.search(source.basename)) and not is_text)
+
+
+def find_missed_content(
+    archive: Source,
+    classify: Callable[[Source], Content],
+    data_folders: Mapping[PurePosixPath, Sequence[Source]],
+) -> set[Content]:
+    """Return what the recording lacks without an archive, given the files of each folder that was read."""
+    is_named_text_log = LOG_NAME_PATTERN.search(archive.basename) and not TAR_NAME_PATTERN.search(
+        archive.basename
+    )
+    if is_named_text_log:
+        return set()  # `UnreadFiles` decides whether it may be the newest
+    members = read_members(archive)
+    content = {Content.UNKNOWN} if members is None else set(map(classify, members)) - {Content.NOTHING}
+    if _is_copy(PurePosixPath(archive.name), members, data_folders):
+        return set() if members is None else content - {Content.DATA, Content.SETTINGS}
+    return content
+
+
+def _is_copy(
+    archive: PurePosixPath,
+    members: Sequence[Source] | None,
+    data_folders: Mapping[PurePosixPath, Sequence[Source]],
+) -> bool:
+    """Return whether the data files in an archive are a copy of a ``version-2`` beside it."""
+    stem = ARCHIVE_NAME_PATTERN.sub("", archive.name)
+    if archive.parent / stem / DATA_FOLDER in data_folders:
+        return True
+    beside = data_folders.get(archive.parent / DATA_FOLDER)
+    if beside is None:
+        return False
+    if stem.startswith(DATA_FOLDER) or BACKUP_NAME_PATTERN.search(stem):
+        return True
+    # Beside a folder without logs, the archive may replace a separate dataLogDir.
+    return members is not None and any(each.basename.startswith("log.") for each in beside)
+
+
+def make_unread_error(archive: Source) -> UnreadableError:
+    reason = (
+        "an archive within an archive, or with a compression other than gzip, is not read, and this one may "
+        "hold evidence; unpack it and any archive around it, or remove it"
+    )
+    return UnreadableError(archive.name, None, reason)
