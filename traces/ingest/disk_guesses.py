@@ -1,6 +1,7 @@
 """Finds each server's layout, and lists the other layouts that are possible if only a guess selects its disk.
 
-A folder's depth or a name such as ``backup`` is a guess. A ``myid`` or the name of the ``dataDir`` is evidence.
+A folder's depth or a name such as ``backup`` is a guess. A ``myid`` or the name of the ``dataDir`` is evidence,
+unless it lies in what may be a backup of another folder.
 """
 
 from __future__ import annotations
@@ -43,7 +44,8 @@ def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: 
     if matcher.rivals:
         message = (
             f"server {sid} has data files in several directories ({', '.join(matcher.list_rivals())}), and nothing "
-            "shows from which it starts; put its myid beside only that version-2, or leave out the others"
+            "shows from which it starts; leave out the others, or put only that version-2 and its myid at the top "
+            "of the server's folder"
         )
         read_errors.append(message)
         readings = tuple(islice(_list_layouts(matcher, usual), MAX_READINGS + 1))

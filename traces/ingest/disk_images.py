@@ -219,7 +219,7 @@ class DiskMatcher:
         """Return whether a ``myid`` or the zoo.cfg shows that the server starts from ``folder``, not from ``other``."""
         has_myid, other_has_myid = self._has_any_myid(folder), self._has_any_myid(other)
         if has_myid and not other_has_myid:
-            return not self._is_named_better(other, folder)
+            return not (self._is_named_better(other, folder) or self._may_be_copy_of(folder, other))
         # A backup of a whole dataDir has its myid too, and may have its name.
         is_other_backup = self._is_original_of(folder, other)
         if other_has_myid and not has_myid:
@@ -228,6 +228,15 @@ class DiskMatcher:
         # Users add a copy to the folder of a server, whose own version-2 and myid are at its top.
         contains_other = has_myid and other.is_relative_to(_get_root(folder))
         return self._is_named_better(folder, other) or contains_other or (is_identified and is_other_backup)
+
+    def _may_be_copy_of(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
+        """Return whether a folder has the name or the place of a backup of ``other``, so that its ``myid`` is a copy."""
+        if self._is_named_better(folder, other):
+            return False
+        root, other_root = _get_root(folder), _get_root(other)
+        is_within_other = other_root in root.parents
+        is_other_at_home = other_root in self._own_config_folders and root not in self._own_config_folders
+        return self._is_original_of(other, folder) or is_within_other or is_other_at_home
 
     def _is_named_better(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
         """Return whether the zoo.cfg names ``folder`` rather than ``other``."""
@@ -303,7 +312,8 @@ class DiskMatcher:
 
     def _is_outside_known_data_dir(self, folder: PurePosixPath) -> bool:
         """Return whether the ``myid`` and the zoo.cfg agree on a ``dataDir`` that does not have this folder."""
-        may_be_disk = self._has_myid(folder) or self._is_log_dir(folder, self._myid)
+        is_myid_in_copy = self._myid is not None and self._may_be_copy_of(self._myid / DATA_FOLDER, folder)
+        may_be_disk = self._has_myid(folder) or self._is_log_dir(folder, self._myid) or is_myid_in_copy
         is_outranked = self._fit_data_dir(self._myid) >= max(self._fit_data_dir(_get_root(folder)), 1)
         # A folder with only logs may be a renamed dataLogDir.
         return is_outranked and not may_be_disk and not self._has_only_logs(folder)

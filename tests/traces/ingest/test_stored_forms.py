@@ -171,6 +171,18 @@ def test_myid_or_config_identifies_the_disk(root):
     assert find_disk(root) == ({"s2/data/version-2"}, ())
 
 
+@pytest.mark.parametrize(
+    "place", ["s2/backup", "s2/monday", "s2/backup/data", "s2/monday/data", "earlier/s2"]
+)
+def test_copy_with_the_only_myid_does_not_outrank_the_disk(place, root):
+    shutil.move(root / "images/s2", root / place)
+    shutil.move(root / "s2/myid", root / place)
+    folders, (error,) = find_disk(root)
+    assert (folders, f"{place}/version-2" in error, f"{root}/s2/version-2" in error) == (set(), True, True)
+    shutil.move(root / place / "myid", root / "s2")
+    assert find_disk(root) == ({"s2/version-2"}, ())
+
+
 def test_copy_with_a_myid_in_the_folder_of_a_server_is_no_guess(root):
     (root / "images/s2").rename(root / "s2/2027-01-01")
     shutil.copy(root / "s2/myid", root / "s2/2027-01-01")
@@ -214,11 +226,11 @@ def test_loss_that_depends_on_a_guess_is_inconclusive_until_the_guess_is_settled
     assert f"({root}/s1/copy/version-2, {root}/s1/monday/version-2)" in list_unusable(outcome)[0]
     assert "monday" not in repr(validate(root, redact=True).problems)
     for name, status in (("monday", "data loss"), ("copy", "healthy")):
+        settled = shutil.copytree(root, tmp_path / status)
         for sid in (1, 2, 3):
-            (root / f"s{sid}/{name}/myid").write_text(str(sid))
-        assert validate(root).status == status
-        for path in list(root.rglob("myid")):
-            path.unlink()
+            shutil.move(settled / f"s{sid}/{name}/version-2", settled / f"s{sid}")
+            (settled / f"s{sid}/myid").write_text(str(sid))
+        assert validate(settled).status == status
 
 
 @pytest.mark.slow
