@@ -121,7 +121,15 @@ class DiskMatcher:
             return None
         is_myid_alone = self._myid is not None and Sign.MYID in lacking
         is_doubted = not self.is_identified and self._may_be_unread(self._data, lacking)
-        return self._show(self._data) if self.is_wiped_beside_myid or is_myid_alone or is_doubted else None
+        may_be_wiped = self.is_wiped_beside_myid or self._may_replace_wiped_disk(self._data)
+        return self._show(self._data) if may_be_wiped or is_myid_alone or is_doubted else None
+
+    def _may_replace_wiped_disk(self, folder: PurePosixPath) -> bool:
+        """Return whether the server has an empty ``version-2`` that would be a rival of this folder if it had files."""
+        wiped = (each for each in self._empty if each.name == DATA_FOLDER and not self._is_backup(each))
+        return any(
+            not (self._is_log_dir(each, self._data_dir) or self._rules_out(folder, each)) for each in wiped
+        )
 
     def _find_data_folder(self) -> tuple[PurePosixPath | None, PurePosixPath | None]:
         """Return the folder with the snapshots and epoch files, and the ``dataDir``, which may have no such folder."""
@@ -337,14 +345,14 @@ class DiskMatcher:
         is_myid_beside_other = not has_myid and any(map(self._has_myid, self._usable))
         if self._is_backup(folder) or self._has_empty_rival(folder, self._data_dirs) or is_myid_beside_other:
             return True
+        if self._may_replace_wiped_disk(folder):
+            return True
         if self._fit_data_dir(root):
             # The dataDir was copied with its name and its myid, so it would have kept a version-2.
             lacks_data_folder = folder == root
             return lacks_data_folder and has_myid
-        if self._myid and not has_myid:
-            is_wiped_beside_myid = self._myid / DATA_FOLDER in self._empty
-            if is_wiped_beside_myid or Sign.MYID in lacking:
-                return True
+        if self._myid and not has_myid and Sign.MYID in lacking:
+            return True
         # A copy of the dataDir is often named after its server.
         has_server_name = parse_server_number(root.name) is not None
         return Sign.DATA_DIR_NAME in lacking and not has_server_name

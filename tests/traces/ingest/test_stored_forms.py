@@ -161,6 +161,28 @@ def test_unread_archive_is_harmless_only_on_evidence(archive, members, is_unusab
     assert folders == {"s2/version-2"}
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("place", "myids"), [("monday/data", [".", "monday/data"]), ("monday", []), ("backup", ["."])]
+)
+def test_copy_beside_a_wiped_disk_is_no_pass(place, myids, tmp_path):
+    root = unpack("trunc-then-snap", tmp_path)
+    for path in (*root.glob("*.pcap"), *root.glob("*.jsonl"), *root.glob("*/zookeeper_trace.log")):
+        path.unlink()
+    shutil.rmtree(root / "disk-images")
+    assert validate(root).status == "healthy"
+    for sid in (1, 2, 3):
+        home = root / f"s{sid}"
+        shutil.move(home / "version-2", home / place / "version-2")
+        (home / "version-2").mkdir()
+        (home / "myid").unlink()
+        for folder in myids:
+            (home / folder / "myid").write_text(str(sid))
+    outcome = validate(root)
+    assert (outcome.status, outcome.safety) == ("inconclusive", "undecided")
+    assert f"s1/{place}/version-2" in list_unusable(outcome)[0]
+
+
 def test_myid_or_config_identifies_the_disk(root):
     assert find_disk(root) == ({"s2/version-2"}, ())
     (root / "s2/myid").unlink()
