@@ -51,14 +51,19 @@ def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: 
         readings = tuple(islice(_list_layouts(matcher, usual), MAX_READINGS + 1))
         unknown = layout.without_disk(is_disk_unknown=True)
         return replace(unknown, guess=Guess(message, readings, unknown))
-    others = matcher.list_possible_disks()
+    namesakes = matcher.list_namesakes()
+    others = list(dict.fromkeys((*matcher.list_possible_disks(), *namesakes)))
     if folder := matcher.find_possible_copy(lacking):
         # No error yet, because a recovery plan can replace such a disk. See `DiskLayout.unread`.
         message = _describe_possible_copies(sid, [folder, *others])
         as_copy = layout.without_disk(is_disk_unknown=not matcher.is_wiped_beside_myid)
         readings = (layout, as_copy, *map(layout.with_disk, others))
         return replace(layout, guess=Guess(message, readings, as_copy))
-    if others and not matcher.has_data_folder:
+    if matcher.data_folder and namesakes:
+        message = _describe_possible_copies(sid, [matcher.data_folder, *namesakes])
+        readings = (layout, *map(layout.with_disk, namesakes))
+        return replace(layout, guess=Guess(message, readings, layout.without_disk(is_disk_unknown=True)))
+    if others and not matcher.data_folder:
         # A server that runs has a version-2, so a healthy ensemble suggests that the recording has renamed it.
         readings = (layout, *map(layout.with_disk, others))
         unknown = layout.without_disk(is_disk_unknown=True)

@@ -91,13 +91,13 @@ class DiskMatcher:
         return sorted({self._show(folder) for folder in chain(*self.rivals.values())})
 
     @property
-    def has_data_folder(self) -> bool:
-        return self._data is not None
+    def data_folder(self) -> str | None:
+        return self._show(self._data) if self._data else None
 
     @property
     def is_identified(self) -> bool:
         """Whether the folder with the snapshots has the ``myid`` or the name of the ``dataDir``."""
-        return self.has_data_folder and not self.signs.isdisjoint((Sign.MYID, Sign.DATA_DIR_NAME))
+        return self._data is not None and not self.signs.isdisjoint((Sign.MYID, Sign.DATA_DIR_NAME))
 
     @property
     def is_wiped_beside_myid(self) -> bool:
@@ -115,11 +115,30 @@ class DiskMatcher:
             if SNAPSHOT in self._kinds[each] and not self._is_archived_copy(each)
         ]
 
+    def list_namesakes(self) -> list[str]:
+        """Return the folders such as ``version-2-final`` that only their names tell from the disk beside them."""
+        if self._data is None or self._data.name != DATA_FOLDER:
+            return []
+        # ZooKeeper gave a real folder its name, but a user named an archive.
+        archive = find_archive(self._stored[self._data])
+        is_named_by_user = archive is not None and self._real.resolve(str(archive)) == self._data
+        if self.is_identified and not is_named_by_user:
+            return []
+        # The archive version-2-final.tgz may have a top folder version-2.
+        roots = {each: _get_root(each) for each in self._sources if SNAPSHOT in self._kinds[each]}
+        return [
+            self._show(each)
+            for each, root in roots.items()
+            if root.parent == self._data.parent
+            and _is_namesake(root.name)
+            and not self._is_archived_copy(each)
+        ]
+
     def find_possible_copy(self, lacking: set[Sign]) -> str | None:
         """Return the folder that is taken for the disk for want of another, if the disk may be wiped or left out."""
         if self._data is None or self._is_beside_config(_get_root(self._data)):
             return None
-        is_myid_alone = self._myid is not None and Sign.MYID in lacking
+        is_myid_alone = self._myid is not None and (Sign.MYID in lacking or not self.is_identified)
         is_doubted = not self.is_identified and self._may_be_unread(self._data, lacking)
         may_be_wiped = self.is_wiped_beside_myid or self._may_replace_wiped_disk(self._data)
         return self._show(self._data) if may_be_wiped or is_myid_alone or is_doubted else None
@@ -238,7 +257,7 @@ class DiskMatcher:
         return self._is_named_better(folder, other) or contains_other or (is_identified and is_other_backup)
 
     def _may_be_copy_of(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
-        """Return whether a folder has the name or the place of a backup of ``other``, so that its ``myid`` is a copy."""
+        """Return whether a folder has the name or the place of a backup of ``other``, which may include the myid."""
         if self._is_named_better(folder, other):
             return False
         root, other_root = _get_root(folder), _get_root(other)
@@ -444,6 +463,12 @@ def _resolve_folders(folders: Iterable[str], real: RealFolders) -> dict[PurePosi
     resolved = {each: real.resolve(each) for each in sorted(folders)}
     counts = Counter(resolved.values())
     return {path if counts[path] == 1 else PurePosixPath(each): each for each, path in resolved.items()}
+
+
+def _is_namesake(name: str) -> bool:
+    """Return whether a name extends ``version-2`` without saying that the folder is a backup."""
+    suffix = name.removeprefix(DATA_FOLDER)
+    return name.startswith(DATA_FOLDER) and not BACKUP_NAME_PATTERN.search(suffix)
 
 
 def _get_kind(source: Source) -> str:

@@ -10,7 +10,7 @@ import pytest
 from tests.stored_recordings import ROOT
 from tests.traces.restart.ensembles import Server, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME, check
-from tests.traces.stored_forms import check_forms, find_fault, list_records, pack
+from tests.traces.stored_forms import check_forms, find_fault, list_records, pack, write_earlier_copy
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.ingest.archive_paths import unpack_path
@@ -181,6 +181,33 @@ def test_copy_beside_a_wiped_disk_is_no_pass(place, myids, tmp_path):
     outcome = validate(root)
     assert (outcome.status, outcome.safety) == ("inconclusive", "undecided")
     assert f"s1/{place}/version-2" in list_unusable(outcome)[0]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "form", ["only the copy", "two archives", "two archives of version-2", "two folders without myid"]
+)
+def test_earlier_copy_is_no_loss(form, tmp_path):
+    root = unpack("trunc-then-snap", tmp_path)
+    shutil.rmtree(root / "disk-images")
+    for sid in (1, 2, 3):
+        disk = root / f"s{sid}/version-2"
+        final = disk.rename(disk.with_name("version-2-final"))
+        write_earlier_copy(final, disk, Random(1))
+        if form == "only the copy":
+            shutil.rmtree(final)
+            shutil.move(disk, root / f"images/s{sid}-version-2")
+        elif form == "two archives":
+            replace_by_tar(disk)
+            replace_by_tar(final)
+        elif form == "two archives of version-2":
+            replace_by_tar(disk)
+            replace_by_tar(final.rename(disk), final.name)
+        else:
+            disk.with_name("myid").unlink()
+    outcome = validate(root)
+    assert outcome.status == "inconclusive"
+    assert "nothing shows whether server 1 starts from" in list_unusable(outcome)[0]
 
 
 def test_myid_or_config_identifies_the_disk(root):
