@@ -43,6 +43,8 @@ COPY_PLACES = (
     "earlier/{name}/version-2",
     "disk-images/1/{name}-version-2",
 )
+# For a copy of a whole dataDir, from that folder.
+BACKUP_PLACES = ("backup", "backup/data", "monday", "monday/data")
 
 
 def pack(folder: Path, random: Random) -> Path:
@@ -184,6 +186,76 @@ def rearrange(root: Path, random: Random) -> Path:
     return packing(root, random) if packing else root
 
 
+def pack_unreadably(root: Path, random: Random) -> Path:
+    """Put disks in archives that are nested, or have an unsupported compression. Perhaps add earlier copies."""
+    name = random.choice([DATA_FOLDER, "disk", "zk-data", "zookeeper-logs"])
+    form, place = (
+        random.choice(["xztar", "bztar", "gztar", "tar", "zip"]),
+        random.choice([None, *COPY_PLACES]),
+    )
+    for home, disk in pick_disks(root, random):
+        if place:
+            write_earlier_copy(disk, root / place.format(home=home.name, name=home.name), random)
+        shutil.make_archive(disk.with_name(name), form, disk.parent, disk.name)
+        shutil.rmtree(disk)
+    return root if form in ("xztar", "bztar") else pack(root, random)
+
+
+def move_myid_to_backup(root: Path, random: Random) -> Path:
+    """Add earlier copies of the ``dataDir``, and leave out the ``myid`` of the real one."""
+    place = random.choice(BACKUP_PLACES)
+    for _, disk in pick_disks(root, random):
+        write_earlier_copy(disk, disk.parent / place / DATA_FOLDER, random)
+        if disk.with_name("myid").exists():
+            shutil.move(disk.with_name("myid"), disk.parent / place)
+    return root
+
+
+def wipe_disks(root: Path, random: Random) -> Path:
+    """Empty some disks, after copying them to a subfolder. The oracle is the recording without those copies."""
+    place, myid = random.choice(BACKUP_PLACES), random.choice(["left", "copied", "dropped"])
+    for _, disk in pick_disks(root, random):
+        shutil.move(disk, disk.parent / place / DATA_FOLDER)
+        disk.mkdir()
+        if myid == "copied" and disk.with_name("myid").exists():
+            shutil.copy(disk.with_name("myid"), disk.parent / place)
+        elif myid == "dropped":
+            disk.with_name("myid").unlink(missing_ok=True)
+    return root
+
+
+def pick_disks(root: Path, random: Random) -> list[tuple[Path, Path]]:
+    """Return some servers' folders, each with its only ``version-2``, which has files."""
+    disks = {home: disk for home in list_homes(root) if (disk := find_disk(home)) and any(disk.iterdir())}
+    return [(home, disks[home]) for home in pick_some(list(disks), random)]
+
+
+OBSCURINGS = (pack_unreadably, move_myid_to_backup, wipe_disks)
+
+
+def summarize_wiped(root: Path, plain: Path) -> dict[str, Any]:
+    """Return the result of the plain folders, if the disks that are empty in ``root`` are wiped."""
+    wiped = shutil.copytree(plain, root.with_name("wiped"))
+    for disk in list(wiped.rglob(DATA_FOLDER)):
+        if not any((root / disk.relative_to(wiped)).iterdir()):
+            shutil.rmtree(disk)
+            disk.mkdir()
+    return summarize(wiped)
+
+
+def find_unearned_pass(wiped: dict[str, Any], stored: dict[str, Any]) -> str | None:
+    """Describe a pass that only the copies of wiped disks give. A copy may rightly show a loss."""
+    if stored["status"] == "error":
+        return stored["error"]
+    if stored["status"] in HARMS:
+        return None
+    before, after = ({"status": each["status"], **each.get("guarantees", {})} for each in (wiped, stored))
+    gained = [
+        key for key, value in after.items() if value in ("healthy", "holds") and before.get(key) != value
+    ]
+    return f"{before} -> {after}" if gained else None
+
+
 def summarize(path: Path) -> dict[str, Any]:
     """Return the status, the guarantees and the plan, without the paths of the recording's own files."""
     try:
@@ -236,7 +308,7 @@ def find_fault(plain: dict[str, Any], stored: dict[str, Any], *, is_only_packed:
 
 
 def check_forms(recording: Path, seeds: range, work: Path) -> Iterator[tuple[str, str | None]]:
-    """For a packed and a rearranged form from each seed, yield what became of the status, and any fault."""
+    """For a packed, a rearranged and an obscured form from each seed, yield the status change and any fault."""
     plain = shutil.copytree(recording, work / "plain" / "recording")
     unpack_disks(plain)
     expected = summarize(plain)
@@ -244,13 +316,16 @@ def check_forms(recording: Path, seeds: range, work: Path) -> Iterator[tuple[str
         random = Random(f"{seed} {recording.name}")
         has_roots = any(plain.glob(f"*/*/{DATA_FOLDER}"))
         packing = random.choice([each for each in PACKINGS if has_roots or each is not pack_roots])
-        for store in (packing, rearrange):
+        for store in (packing, rearrange, OBSCURINGS[seed % len(OBSCURINGS)]):
             root = shutil.copytree(plain, work / f"{seed}-{store.__name__}" / "recording")
             result = summarize(store(root, random))
-            fault = find_fault(expected, result, is_only_packed=store is packing)
+            if store is wipe_disks:
+                fault = find_unearned_pass(summarize_wiped(root, plain), result)
+            else:
+                fault = find_fault(expected, result, is_only_packed=store is packing)
             change = "same status" if result["status"] == expected["status"] else f"to {result['status']}"
             yield (
-                f"{'packed' if store is packing else 'rearranged'}, {change}",
+                f"{'packed' if store is packing else store.__name__}, {change}",
                 fault and f"{root.parent}: {fault}",
             )
             if not fault:

@@ -33,17 +33,16 @@ def _is_tar(head: bytes) -> bool:
 def read_members(archive: Source) -> list[Source] | None:
     """Return all files in an archive, or ``None`` if it is too large, damaged or of an unknown format.
 
-    A compressed file that is no tar archive has one member.
+    A compressed file that is no tar archive has one member, of which only the start may be decoded.
     """
-    if archive.progress.total > MAX_LISTED_BYTES:
-        return None
     preview = read_preview(archive, MAX_LISTED_BYTES)
+    has_other_start = len(preview.content) >= tarfile.BLOCKSIZE and not _is_tar(preview.content)
     try:
-        if preview.compression == "zip":
+        if preview.compression == "zip" and archive.progress.total <= MAX_LISTED_BYTES:
             members = list(_iter_zip(archive))
         elif preview.is_complete and _is_tar(preview.content):
             members = list(_iter_tar(preview.content))
-        elif preview.is_complete and preview.compression:
+        elif preview.compression and (preview.is_complete or has_other_start):
             members = [(archive.basename.rpartition(".")[0] or archive.basename, preview.content)]
         else:
             return None
@@ -60,6 +59,9 @@ def _iter_tar(content: bytes) -> Iterator[tuple[str, bytes]]:
                 raise tarfile.ReadError
             if info.isreg():
                 yield info.name, content[info.offset_data : end]
+        # `tarfile` also stops silently at a damaged or missing header.
+        if not (rest := content[tar.offset :]) or rest.strip(b"\0"):
+            raise tarfile.ReadError
 
 
 def _iter_zip(archive: Source) -> Iterator[tuple[str, bytes]]:
