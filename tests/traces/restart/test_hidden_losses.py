@@ -370,7 +370,10 @@ def test_an_archive_without_a_suffix_withholds_the_plan(tmp_path):
     (folder := write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1/backups").mkdir()
     (folder / "zk-20270101").write_bytes(lzma.compress(encode_log(zxids(1, 12, 10))))
     result = check(tmp_path)
-    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == (
+        "incomplete",
+        ["unreadable input"],
+    )
 
 
 def test_the_choice_of_a_second_history_keeps_the_copy_that_continues_it(tmp_path):
