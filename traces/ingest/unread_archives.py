@@ -69,8 +69,8 @@ def find_missed_content(
         return set()  # `UnreadFiles` decides whether it may be the newest
     members = read_members(archive)
     content = {Content.UNKNOWN} if members is None else set(map(classify, members)) - {Content.NOTHING}
-    if _is_copy(PurePosixPath(archive.name), members, data_folders):
-        return set() if members is None else content - {Content.DATA, Content.SETTINGS}
+    if content and _is_copy(PurePosixPath(archive.name), members, data_folders):
+        return {Content.OTHER_EVIDENCE}  # it is not the disk, but may have commits that the disk has lost
     return content
 
 

@@ -140,7 +140,7 @@ def test_no_copy_replaces_the_disk_in_an_unread_archive(name, form, root):
 @pytest.mark.parametrize(
     ("archive", "members", "is_unusable"),
     [
-        ("s2/monday", ["version-2", "myid", "zoo.cfg"], False),
+        ("s2/monday", ["version-2", "myid", "zoo.cfg"], True),
         ("s2/monday", ["version-2", "peers.pcap"], True),
         ("evidence", ["peers.pcap"], True),
         ("images/s2-monday", ["version-2"], True),

@@ -158,11 +158,18 @@ def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["backup.tar.xz", "version-2/log.10000000a_bak", "log.10000000a.xz"])
-def test_data_that_was_not_read_withholds_the_plan(name, tmp_path):
+@pytest.mark.parametrize(
+    ("name", "doubt"),
+    [
+        ("backup.tar.xz", "unreadable input"),
+        ("version-2/log.10000000a_bak", "unread data"),
+        ("log.10000000a.xz", "unread data"),
+    ],
+)
+def test_data_that_was_not_read_withholds_the_plan(name, doubt, tmp_path):
     (write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s1" / name).write_bytes(encode_log(zxids(1, 12, 10)))
     result = check(tmp_path)
-    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unread data"])
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", [doubt])
 
 
 def test_the_shorter_of_two_logs_with_one_zxid_must_be_moved_first(tmp_path):
