@@ -8,6 +8,7 @@ The oracle is the result of the same recording as plain folders.
 from __future__ import annotations
 
 import argparse
+import os
 import re
 import shutil
 import sys
@@ -196,6 +197,8 @@ def pack_unreadably(root: Path, random: Random) -> Path:
     for home, disk in pick_disks(root, random):
         if place:
             write_earlier_copy(disk, root / place.format(home=home.name, name=home.name), random)
+        for path in (disk, *disk.rglob("*")):
+            os.utime(path)  # zip has no times before 1980, which some stored files have
         shutil.make_archive(disk.with_name(name), form, disk.parent, disk.name)
         shutil.rmtree(disk)
     return root if form in ("xztar", "bztar") else pack(root, random)
