@@ -45,6 +45,7 @@ def restart_twice_before_commit(run):
     change="replace",
     crashes=2,
     timeouts=2,
+    epochs=5,
 )
 def begin_epochs_without_joiner(run):
     """The replaced server begins two epochs without the joiner, which then helps to commit a write."""
