@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
 DATA_FOLDER = "version-2"
 SUFFIXES = (".tar", ".tar.gz", ".tgz", ".zip")
+UNREAD_ARCHIVE_ADVICE = "unpack it and any archive around it"
 HARMS = ("data loss", "diverged", "violation")
 SERVER_NAMES = ("zk{}", "zookeeper-{}", "node{}", "server{}.example.org", "s{}-copy")
 # For the folder around a version-2. Some suggest a backup, or a usual dataDir.
@@ -215,15 +216,23 @@ def move_myid_to_backup(root: Path, random: Random) -> Path:
 
 
 def wipe_disks(root: Path, random: Random) -> Path:
-    """Empty some disks, after copying them to a subfolder. The oracle is the recording without those copies."""
+    """Empty some ``version-2`` folders, after copying them. The oracle is the recording without those copies."""
     place, myid = random.choice(BACKUP_PLACES), random.choice(["left", "copied", "dropped"])
-    for _, disk in pick_disks(root, random):
-        shutil.move(disk, disk.parent / place / DATA_FOLDER)
-        disk.mkdir()
-        if myid == "copied" and disk.with_name("myid").exists():
-            shutil.copy(disk.with_name("myid"), disk.parent / place)
-        elif myid == "dropped":
-            disk.with_name("myid").unlink(missing_ok=True)
+    is_copy_at_home = random.choice([True, False])
+    for home in pick_some(list_homes(root), random):
+        # A separate dataLogDir may be wiped alone.
+        for disk in pick_some([each for each in sorted(home.rglob(DATA_FOLDER)) if each.is_dir()], random):
+            copy = (
+                home / place / disk.relative_to(home) if is_copy_at_home else disk.parent / place / disk.name
+            )
+            if copy.exists():
+                continue
+            shutil.move(disk, copy)
+            disk.mkdir()
+            if myid == "copied" and disk.with_name("myid").exists():
+                shutil.copy(disk.with_name("myid"), copy.parent)
+            elif myid == "dropped":
+                disk.with_name("myid").unlink(missing_ok=True)
     return root
 
 
@@ -305,13 +314,18 @@ def find_fault(plain: dict[str, Any], stored: dict[str, Any], *, is_only_packed:
     before, after = plain["status"], stored["status"]
     is_false_alarm = after in HARMS and before not in HARMS
     is_false_pass = before in HARMS and (after == "healthy" or stored.get("safety") == "safe")
-    if is_false_alarm or is_false_pass or after == "error":
+    # If the unread archives are all that is left, an error that says to unpack them is the right answer.
+    is_wrong_error = after == "error" and UNREAD_ARCHIVE_ADVICE not in stored["error"]
+    if is_false_alarm or is_false_pass or is_wrong_error:
         return f"{before} -> {after} {stored.get('error', '')}"
     return None
 
 
 def check_forms(recording: Path, seeds: range, work: Path) -> Iterator[tuple[str, str | None]]:
-    """For a packed, a rearranged and an obscured form from each seed, yield the status change and any fault."""
+    """For a packed, a rearranged and an obscured form from each seed, yield the status change and any fault.
+
+    Three successive seeds use all `OBSCURINGS`.
+    """
     plain = shutil.copytree(recording, work / "plain" / "recording")
     unpack_disks(plain)
     expected = summarize(plain)
@@ -339,7 +353,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("seed", type=int)
     parser.add_argument("--others", type=Path, metavar="FOLDER", help="also use each folder in FOLDER")
-    parser.add_argument("--rounds", type=int, default=1, help="the number of seeds for each recording")
+    parser.add_argument("--rounds", type=int, default=len(OBSCURINGS), help="seeds for each recording")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the forms that fail in FOLDER")
     args = parser.parse_args()
     counts: Counter[str] = Counter()

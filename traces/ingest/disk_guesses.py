@@ -30,7 +30,10 @@ def find_layouts(
     """Return the servers' layouts. If one of several folders must be guessed, all are copies, and an error says so."""
     matchers = {sid: DiskMatcher(files, sid) for sid in sids}
     usual = set[Sign]().union(*(each.signs for each in matchers.values()))
-    layouts = {sid: _find_layout(sid, matcher, usual, read_errors) for sid, matcher in matchers.items()}
+    layouts = {
+        sid: _doubt_guessed_parts(sid, _find_layout(sid, matcher, usual, read_errors))
+        for sid, matcher in matchers.items()
+    }
     for sid, layout in layouts.items():
         archives = (each for each in files.unread_archives if each.owner in (sid, None))
         if any(_may_hold_disk(each, matchers[sid], layout) for each in archives):
@@ -55,9 +58,11 @@ def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: 
     others = list(dict.fromkeys((*matcher.list_possible_disks(), *namesakes)))
     if folder := matcher.find_possible_copy(lacking):
         # No error yet, because a recovery plan can replace such a disk. See `DiskLayout.unread`.
-        message = _describe_possible_copies(sid, [folder, *others])
+        message = _describe_possible_copies(sid, [folder, *layout.guessed_parts, *others])
         as_copy = layout.without_disk(is_disk_unknown=not matcher.is_wiped_beside_myid)
         readings = (layout, as_copy, *map(layout.with_disk, others))
+        if matcher.may_be_wiped and as_copy.is_disk_unknown:
+            readings += (layout.without_disk(is_disk_unknown=False),)
         return replace(layout, guess=Guess(message, readings, as_copy))
     if matcher.data_folder and namesakes:
         message = _describe_possible_copies(sid, [matcher.data_folder, *namesakes])
@@ -70,6 +75,18 @@ def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: 
         guess = Guess(_describe_possible_copies(sid, others), readings, unknown, is_settled=True)
         return replace(layout, guess=guess)
     return layout
+
+
+def _doubt_guessed_parts(sid: int, layout: DiskLayout) -> DiskLayout:
+    """Return the layout with one more reading, in which the server does not read its guessed logs or snapshots."""
+    if not layout.guessed_parts:
+        return layout
+    message = (
+        f"nothing shows whether server {sid} reads {', '.join(layout.guessed_parts)}, which may be a copy; "
+        "give each version-2 the folder name that it has in the zoo.cfg, or leave out the copy"
+    )
+    guess = layout.guess or Guess(message, (layout,), layout.without_disk(is_disk_unknown=True))
+    return replace(layout, guess=guess._replace(readings=(*guess.readings, layout.without_guessed_parts())))
 
 
 def _describe_possible_copies(sid: int, folders: list[str]) -> str:

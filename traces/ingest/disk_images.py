@@ -140,15 +140,22 @@ class DiskMatcher:
             return None
         is_myid_alone = self._myid is not None and (Sign.MYID in lacking or not self.is_identified)
         is_doubted = not self.is_identified and self._may_be_unread(self._data, lacking)
-        may_be_wiped = self.is_wiped_beside_myid or self._may_replace_wiped_disk(self._data)
-        return self._show(self._data) if may_be_wiped or is_myid_alone or is_doubted else None
+        return self._show(self._data) if self.may_be_wiped or is_myid_alone or is_doubted else None
+
+    @property
+    def may_be_wiped(self) -> bool:
+        """Whether an empty ``version-2`` may be the disk."""
+        return self.is_wiped_beside_myid or bool(self._data and self._may_replace_wiped_disk(self._data))
 
     def _may_replace_wiped_disk(self, folder: PurePosixPath) -> bool:
         """Return whether the server has an empty ``version-2`` that would be a rival of this folder if it had files."""
-        wiped = (each for each in self._empty if each.name == DATA_FOLDER and not self._is_backup(each))
         return any(
-            not (self._is_log_dir(each, self._data_dir) or self._rules_out(folder, each)) for each in wiped
+            not (self._is_log_dir(each, self._data_dir) or self._rules_out(folder, each))
+            for each in self._list_wiped_folders()
         )
+
+    def _list_wiped_folders(self) -> list[PurePosixPath]:
+        return [each for each in self._empty if each.name == DATA_FOLDER and not self._is_backup(each)]
 
     def _find_data_folder(self) -> tuple[PurePosixPath | None, PurePosixPath | None]:
         """Return the folder with the snapshots and epoch files, and the ``dataDir``, which may have no such folder."""
@@ -191,14 +198,15 @@ class DiskMatcher:
         """Return the layout, given the signs that only other servers have."""
         disk = [folder for folder in (self._data, self._logs) if folder]
         doubtful = [self._data] if self._data and self._may_be_unread(self._data, lacking) else []
-        assumed = None
+        assumed, guessed = None, []
         for kind in (SNAPSHOT,) if self._logs else (SNAPSHOT, LOG):
             if (folder := self._find_unnamed_part(kind, disk, lacking)) is None:
                 continue
             disk.append(folder)
             is_renamed_log_dir = kind == LOG and self._may_be_log_dir(folder, lacking)
-            if not is_renamed_log_dir:
+            if not is_renamed_log_dir or self._list_wiped_folders():
                 doubtful.append(folder)
+                guessed.append(self._show(folder))
             elif Sign.DATA_DIR_NAME in self.signs:
                 assumed = self._show(folder)
         copies = [folder for folder in self._sources if folder not in disk]
@@ -211,6 +219,7 @@ class DiskMatcher:
             unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
+            guessed_parts=tuple(guessed),
             set_aside=frozenset(self._show(folder) for folder in copies if folder in self._set_aside),
         )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher
-from itertools import product
+from itertools import chain, product
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -30,17 +30,28 @@ class DiskLayout:
     misplaced: str | None = None
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
     assumed: str | None = None
+    # The folders with only logs or only snapshots that complete the disk, although they may be copies.
+    guessed_parts: tuple[str, ...] = ()
     set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk
     guess: Guess | None = None
     is_disk_unknown: bool = False  # otherwise, a layout without files is an empty disk
 
     def without_disk(self, *, is_disk_unknown: bool) -> DiskLayout:
         """Return the layout in which every folder is a copy."""
+        copies = {**self._group_files(), **self.copies}
+        return DiskLayout(copies=copies, set_aside=self.set_aside, is_disk_unknown=is_disk_unknown)
+
+    def without_guessed_parts(self) -> DiskLayout:
+        """Return the layout in which the ``guessed_parts`` are copies."""
+        folders = self._group_files()
+        copies = {name: folders.pop(name) for name in self.guessed_parts}
+        return DiskLayout(list(chain(*folders.values())), {**copies, **self.copies}, set_aside=self.set_aside)
+
+    def _group_files(self) -> dict[str, list[Source]]:
         folders: dict[str, list[Source]] = {}
         for file in self.files:
             folders.setdefault(str(PurePosixPath(file.name).parent), []).append(file)
-        copies = {**folders, **self.copies}
-        return DiskLayout(copies=copies, set_aside=self.set_aside, is_disk_unknown=is_disk_unknown)
+        return folders
 
     def with_disk(self, copy: str) -> DiskLayout:
         """Return the layout in which a copy is the disk."""

@@ -63,7 +63,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         removed=recording.removed_servers,
         earlier_archive=_summarize_archive(recording),
         with_log_dir=frozenset(
-            sid for sid in recording.layouts if _has_log_dir(recording, sid, by_server.get(sid))
+            sid for sid, probe in by_server.items() if _has_log_dir(recording, sid, probe)
         ),
     )
 
@@ -85,19 +85,22 @@ def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
     )
 
 
-def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport | None) -> bool:
-    layout, folders = recording.layouts[sid], recording.find_folders(sid)
+def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport) -> bool:
+    empty = recording.files.empty_folders.get(sid, ())
+    has_empty_data_folder = any(unpack_path(folder).name == DATA_FOLDER for folder in empty)
+    layout, folders = recording.layouts.get(sid), recording.find_folders(sid)
+    if layout is None:
+        is_left_out_by_collect = sid in recording.files.myids
+        return has_empty_data_folder and not is_left_out_by_collect
     if layout.is_disk_unknown:
         return False
-    empty = recording.files.empty_folders.get(sid, ())
     return bool(
         any(file.basename.startswith("log.") for file in layout.files)
-        or any(unpack_path(folder).name == DATA_FOLDER for folder in empty)
+        or has_empty_data_folder
         or (layout.files and folders and folders.logs == folders.data)
         # The collection script puts both folders beside the probe.
         or (
-            probe
-            and probe.is_collected
+            probe.is_collected
             and any(
                 unpack_path(get_dirname(file.name)).match(f"s{sid}/{DATA_FOLDER}") for file in layout.files
             )

@@ -184,6 +184,28 @@ def test_copy_beside_a_wiped_disk_is_no_pass(place, myids, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("place", [None, "backup/data", "monday"])
+@pytest.mark.parametrize("wiped", ["snap/version-2", "wal/version-2"])
+def test_serving_server_with_a_wiped_folder_is_not_healthy(wiped, place, tmp_path):
+    root = unpack("probed", tmp_path)
+    for home in root.glob("s?"):
+        (home / "data").rename(home / "snap")
+        if wiped == "wal/version-2":
+            (home / wiped).mkdir(parents=True)
+            shutil.move(home / "snap/version-2/log.100000001", home / wiped)
+            with (home / "zoo.cfg").open("a") as config:
+                config.write("dataLogDir=./txn\n")
+    assert validate(root).status == "healthy"
+    home = root / "s1"
+    shutil.move(home / wiped, home / place / "version-2" if place else tmp_path)
+    (home / wiped).mkdir()
+    (home / "snap/myid").unlink()
+    outcome = validate(root)
+    assert outcome.status == "inconclusive"
+    assert not place or f"s1/{place}/version-2" in list_unusable(outcome)[0]
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "form", ["only the copy", "two archives", "two archives of version-2", "two folders without myid"]
 )

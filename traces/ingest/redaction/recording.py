@@ -80,9 +80,9 @@ def redact_recording(recording: OpenRecording, redactor: Redactor) -> RedactedRe
     redactor.has_model_steps = recording.model_name in MODEL_NAMES
     redactor.register_servers(chain(recording.members.sids, files.logs, files.disks))
     redactor.register_paths(_list_paths([getattr(files, item.name) for item in fields(files)]))
-    redactor.register_paths(
-        _list_paths([[each.unread, each.assumed, *each.copies] for each in recording.layouts.values()])
-    )
+    for layout in recording.layouts.values():
+        folders = [layout.unread, layout.assumed, *layout.copies, *layout.guessed_parts]
+        redactor.register_paths(_list_paths(folders))
     redactor.register_data_files(_list_paths(files.disks))
     # The configured hosts get the first pseudonyms, in the order of their ids.
     servers = (*recording.ensemble.voters, *recording.ensemble.observers) if recording.ensemble else ()
