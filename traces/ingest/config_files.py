@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import EnsembleConfig, PeerAddress
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
 
 # A server in a container often lists itself with one of these.
 WILDCARD_HOSTS = frozenset({"0.0.0.0", "::"})  # noqa: S104 - only compared

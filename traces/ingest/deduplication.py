@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
 
 
 @dataclass

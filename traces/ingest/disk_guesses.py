@@ -17,7 +17,7 @@ from zabcheck.traces.ingest.disk_layout import DiskLayout, Guess
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
     from zabcheck.traces.ingest.unread_archives import UnreadArchive
 
 # Each combination of the servers' layouts costs a validation. This is enough for three folders on three servers.

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.archive_paths import RealFolders
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
 
 
 class Sign(Enum):

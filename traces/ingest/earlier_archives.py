@@ -15,8 +15,9 @@ from zabcheck.formats.streams.source import escape_unprintable
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.archive_marker import check_and_drop_markers
 from zabcheck.traces.ingest.config_files import read_config_files, select_latest_ensembles
-from zabcheck.traces.ingest.discovery import CONFIG_FILE_PATTERN, discover_files
+from zabcheck.traces.ingest.discovery import discover_files
 from zabcheck.traces.ingest.disk_guesses import find_layouts
+from zabcheck.traces.ingest.file_types import CONFIG_FILE_PATTERN
 from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, get_dirname
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
     from zabcheck.traces.ingest.disk_layout import DiskLayout
     from zabcheck.traces.membership.members import RecordedEnsemble
 

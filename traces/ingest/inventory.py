@@ -12,7 +12,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.ingest.archive_paths import unpack_path
-from zabcheck.traces.ingest.discovery import SNIFF_BYTES, read_prefix
+from zabcheck.traces.ingest.file_types import SNIFF_BYTES, read_prefix
 from zabcheck.traces.ingest.owners import get_dirname
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.four_letter_words import list_served_zxids

@@ -29,7 +29,7 @@ from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
     from zabcheck.traces.membership.members import RecordedEnsemble
 
 # Without a zoo.cfg, the members are inferred from this many leading events of each log.

@@ -52,9 +52,11 @@ from zabcheck.traces.ingest.config_files import (
 )
 from zabcheck.traces.ingest.cut_lines import check_last_lines
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
-from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, DiscoveredFiles, discover_files, read_prefix
+from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
+from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG, discover_files
 from zabcheck.traces.ingest.disk_guesses import find_layouts
 from zabcheck.traces.ingest.earlier_archives import Archive, add_copies, split_archives
+from zabcheck.traces.ingest.file_types import read_prefix
 from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.traces.event import Base
-    from zabcheck.traces.ingest.discovery import DiscoveredFiles
+    from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
 
 
 class ListInForce(NamedTuple):
