@@ -69,7 +69,10 @@ def list_unsaved_servers(
 
     A copy may precede the probe, so a disk that lacks only the last transactions shows nothing.
     """
-    for sid in sorted(inventory.with_log_dir & inventory.reports.keys()):
+    # A server writes its epoch and a snapshot before it serves.
+    wiped = inventory.wiped.intersection(_list_serving(incident))
+    yield from (Problem(ProblemKind.UNSAVED_DATA, (sid,)) for sid in sorted(wiped))
+    for sid in sorted(inventory.with_log_dir - wiped):
         report, disk = inventory.reports[sid], disks.get(sid)
         is_current = report.mode in ROLE_BY_MODE and (incident is None or sid in incident.probed)
         if not (is_current and report.zxid and get_counter(report.zxid)):

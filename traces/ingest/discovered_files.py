@@ -47,6 +47,8 @@ class DiscoveredFiles:
     unrecognized: list[str] = field(default_factory=list)
     # The ``unrecognized`` files that begin like a transaction log or a snapshot, or like an archive without a suffix.
     renamed_data: list[str] = field(default_factory=list)
+    # The transaction logs and snapshots that are renamed or have an unknown compression, with their servers.
+    unread_data: dict[str, int | None] = field(default_factory=dict)
     # The ``unrecognized`` and ``skipped`` files that are evidently Jepsen histories.
     unread_histories: list[str] = field(default_factory=list)
     # By name: the read errors of older rotated logs and unrelated logs, on which the final state does not depend.
@@ -71,7 +73,7 @@ class DiscoveredFiles:
     all_myids: dict[int, list[str]] = field(default_factory=dict)
     # The zoo.cfg files, whether they list the servers or name a dynamic file.
     static_configs: list[Source] = field(default_factory=list)
-    # By server id, the folders in and below which there is at most a ``myid``.
+    # By server id, the folders in and below which there is at most a ``myid``, and files that are no evidence.
     empty_folders: dict[int | None, list[str]] = field(default_factory=dict)
     settings: Settings = field(default_factory=Settings)
     # By server id, the path of its `MISPLACED_NOTE`.

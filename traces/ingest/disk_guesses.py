@@ -31,7 +31,7 @@ def find_layouts(
     matchers = {sid: DiskMatcher(files, sid) for sid in sids}
     usual = set[Sign]().union(*(each.signs for each in matchers.values()))
     layouts = {
-        sid: _doubt_guessed_parts(sid, _find_layout(sid, matcher, usual, read_errors))
+        sid: _doubt_parts(files, sid, matcher, _find_layout(sid, matcher, usual, read_errors))
         for sid, matcher in matchers.items()
     }
     for sid, layout in layouts.items():
@@ -77,16 +77,33 @@ def _find_layout(sid: int, matcher: DiskMatcher, usual: set[Sign], read_errors: 
     return layout
 
 
-def _doubt_guessed_parts(sid: int, layout: DiskLayout) -> DiskLayout:
-    """Return the layout with one more reading, in which the server does not read its guessed logs or snapshots."""
-    if not layout.guessed_parts:
-        return layout
-    message = (
-        f"nothing shows whether server {sid} reads {', '.join(layout.guessed_parts)}, which may be a copy; "
-        "give each version-2 the folder name that it has in the zoo.cfg, or leave out the copy"
+def _doubt_parts(files: DiscoveredFiles, sid: int, matcher: DiskMatcher, layout: DiskLayout) -> DiskLayout:
+    """Return the layout with the readings in which the disk has fewer files, or more."""
+    if layout.guessed_parts:
+        message = (
+            f"nothing shows whether server {sid} reads {', '.join(layout.guessed_parts)}, which may be a copy; "
+            "give each version-2 the folder name that it has in the zoo.cfg, or leave out the copy"
+        )
+        layout = layout.with_reading(layout.without_guessed_parts(), message)
+    if parts := matcher.list_possible_parts(layout):
+        message = (
+            f"nothing shows whether server {sid} reads the files in {', '.join(parts)}, which its version-2 lacks; "
+            "if it does, move them there, and otherwise move them to a folder named backup"
+        )
+        layout = layout.with_reading(layout.with_parts(parts), message)
+    unread = [name for name, owner in files.unread_data.items() if owner in (sid, None)]
+    if unread and layout.files:
+        layout = layout.with_reading(
+            layout.without_disk(is_disk_unknown=True), describe_unread_data(unread[0])
+        )
+    return layout
+
+
+def describe_unread_data(name: str) -> str:
+    return (
+        f"{name}: this transaction log or snapshot is renamed or compressed, and is not read; "
+        "restore its name and its format, or remove it"
     )
-    guess = layout.guess or Guess(message, (layout,), layout.without_disk(is_disk_unknown=True))
-    return replace(layout, guess=guess._replace(readings=(*guess.readings, layout.without_guessed_parts())))
 
 
 def _describe_possible_copies(sid: int, folders: list[str]) -> str:

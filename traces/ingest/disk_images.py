@@ -134,6 +134,27 @@ class DiskMatcher:
             and not self._is_archived_copy(each)
         ]
 
+    def list_possible_parts(self, layout: DiskLayout) -> list[str]:
+        """Return the copies that may be parts of the disk, as when its files were stored in several archives."""
+        names = {file.basename for file in layout.files}
+        return [
+            self._show(folder)
+            for folder, files in self._sources.items()
+            if names and names.isdisjoint(file.basename for file in files) and self._may_be_part(folder)
+        ]
+
+    def _may_be_part(self, folder: PurePosixPath) -> bool:
+        """Return whether the name and the place of a folder leave it open that the server reads its files."""
+        archive = find_archive(self._stored[folder])
+        is_packed_within_disk = archive is not None and archive.parent.name == DATA_FOLDER
+        # Beside version-2.tgz, version-2-part2.tgz has no real folder of which it could be a copy.
+        is_beside_archive = (
+            archive is not None and _is_namesake(archive.name) and not self._is_archived_copy(folder)
+        )
+        if is_packed_within_disk or is_beside_archive:
+            return True
+        return folder not in self._set_aside and not self._is_backup(folder)
+
     def find_possible_copy(self, lacking: set[Sign]) -> str | None:
         """Return the folder that is taken for the disk for want of another, if the disk may be wiped or left out."""
         if self._data is None or self._is_beside_config(_get_root(self._data)):
@@ -144,8 +165,10 @@ class DiskMatcher:
 
     @property
     def may_be_wiped(self) -> bool:
-        """Whether an empty ``version-2`` may be the disk."""
-        return self.is_wiped_beside_myid or bool(self._data and self._may_replace_wiped_disk(self._data))
+        """Whether an empty ``version-2``, or an empty folder with the name of the ``dataDir``, may be the disk."""
+        if self.is_wiped_beside_myid or self._data is None:
+            return self.is_wiped_beside_myid
+        return self._may_replace_wiped_disk(self._data) or self._has_empty_rival(self._data, self._data_dirs)
 
     def _may_replace_wiped_disk(self, folder: PurePosixPath) -> bool:
         """Return whether the server has an empty ``version-2`` that would be a rival of this folder if it had files."""
@@ -263,7 +286,9 @@ class DiskMatcher:
         is_identified = has_myid or self._fit_data_dir(_get_root(folder)) > 0
         # Users add a copy to the folder of a server, whose own version-2 and myid are at its top.
         contains_other = has_myid and other.is_relative_to(_get_root(folder))
-        return self._is_named_better(folder, other) or contains_other or (is_identified and is_other_backup)
+        # Beside zk1/data-copy, zk1/monday/data may be the backup: one has the name of a copy, and one the place.
+        is_plain_original = is_identified and is_other_backup and len(folder.parts) <= len(other.parts)
+        return self._is_named_better(folder, other) or contains_other or is_plain_original
 
     def _may_be_copy_of(self, folder: PurePosixPath, other: PurePosixPath) -> bool:
         """Return whether a folder has the name or the place of a backup of ``other``, which may include the myid."""
@@ -282,7 +307,9 @@ class DiskMatcher:
         fit, other_fit = self._fit_data_dir(root), self._fit_data_dir(other_root)
         # Beside zk1/volume, the name of zk1/monday/data shows nothing, because a copy may keep the dataDir's name.
         has_fewer_other_names = len(root.parts) - fit < len(other_root.parts) - other_fit
-        return fit > other_fit and has_fewer_other_names
+        other_names = root.parts[count_shared(root.parts, other_root.parts) : len(root.parts) - fit]
+        is_in_server_folder = all(parse_server_number(name) is not None for name in other_names)
+        return fit > other_fit and has_fewer_other_names and is_in_server_folder
 
     def _is_beside_config(self, root: PurePosixPath) -> bool:
         """Return whether a folder has the ``dataDir``'s name, and was copied together with the zoo.cfg."""

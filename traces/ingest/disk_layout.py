@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
 
@@ -46,6 +46,17 @@ class DiskLayout:
         folders = self._group_files()
         copies = {name: folders.pop(name) for name in self.guessed_parts}
         return DiskLayout(list(chain(*folders.values())), {**copies, **self.copies}, set_aside=self.set_aside)
+
+    def with_parts(self, parts: Collection[str]) -> DiskLayout:
+        """Return the layout in which some copies are parts of the disk."""
+        files = [*self.files, *chain(*(self.copies[name] for name in parts))]
+        copies = {name: each for name, each in self.copies.items() if name not in parts}
+        return DiskLayout(files, copies, set_aside=self.set_aside.difference(parts))
+
+    def with_reading(self, reading: DiskLayout, message: str) -> DiskLayout:
+        """Return the layout with one more alternative. The message of an earlier guess takes precedence."""
+        guess = self.guess or Guess(message, (self,), self.without_disk(is_disk_unknown=True))
+        return replace(self, guess=guess._replace(readings=(*guess.readings, reading)))
 
     def _group_files(self) -> dict[str, list[Source]]:
         folders: dict[str, list[Source]] = {}

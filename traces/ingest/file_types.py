@@ -47,6 +47,7 @@ SERVER_LINE_PATTERN = re.compile(_KEY_START + rb"server\.\d+\s*=")
 DATA_DIR_PATTERN = re.compile(_KEY_START + rb"dataDir\s*[=:]")
 # Documents may quote a log, so they are read only if there is no other input.
 DOCUMENT_FILE_PATTERN = re.compile(r"^readme|\.(?:md|rst|adoc|html?)$", re.IGNORECASE)
+PACKED_PATTERN = re.compile(r"\.(?:xz|bz2|zst|lz4|zip|7z|Z)$")
 # Logging configuration is not evidence and is skipped silently.
 LOGGING_CONFIG_PATTERN = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
 # Console output of zabcheck's own server. It is skipped because that server's event file has the same data.

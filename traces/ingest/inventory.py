@@ -21,6 +21,7 @@ from zabcheck.traces.results.server_reports import ServerMode
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
+    from pathlib import PurePosixPath
 
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.logs.files import ServerLog
@@ -62,6 +63,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         is_one_ensemble=recording.is_one_ensemble,
         removed=recording.removed_servers,
         earlier_archive=_summarize_archive(recording),
+        wiped=frozenset(sid for sid in recording.members.sids if _is_wiped(recording, sid)),
         with_log_dir=frozenset(
             sid for sid, probe in by_server.items() if _has_log_dir(recording, sid, probe)
         ),
@@ -86,17 +88,13 @@ def _summarize_archive(recording: OpenRecording) -> EarlierArchive | None:
 
 
 def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport) -> bool:
-    empty = recording.files.empty_folders.get(sid, ())
-    has_empty_data_folder = any(unpack_path(folder).name == DATA_FOLDER for folder in empty)
     layout, folders = recording.layouts.get(sid), recording.find_folders(sid)
-    if layout is None:
-        is_left_out_by_collect = sid in recording.files.myids
-        return has_empty_data_folder and not is_left_out_by_collect
-    if layout.is_disk_unknown:
+    if layout is None or layout.is_disk_unknown:
         return False
+    set_aside = (file for name in layout.set_aside for file in layout.copies[name])
     return bool(
-        any(file.basename.startswith("log.") for file in layout.files)
-        or has_empty_data_folder
+        any(file.basename.startswith("log.") for file in (*layout.files, *set_aside))
+        or _has_empty_folder(recording, sid, folders and folders.logs)
         or (layout.files and folders and folders.logs == folders.data)
         # The collection script puts both folders beside the probe.
         or (
@@ -107,6 +105,25 @@ def _has_log_dir(recording: OpenRecording, sid: int, probe: ServerReport) -> boo
         )
         or (layout.set_aside and not layout.files)
     )
+
+
+def _is_wiped(recording: OpenRecording, sid: int) -> bool:
+    layout, folders = recording.layouts.get(sid), recording.find_folders(sid)
+    is_left_out_by_collect = layout is None and sid in recording.files.myids
+    if is_left_out_by_collect or (layout and layout.is_disk_unknown):
+        return False
+    has_data_dir_files = layout and any(not file.basename.startswith("log.") for file in layout.files)
+    # A dataDir without a version-2 may have been supplied for its myid, unless its data is supplied as a copy.
+    data_dir = folders.data if folders and layout and layout.copies else None
+    return not has_data_dir_files and _has_empty_folder(recording, sid, data_dir)
+
+
+def _has_empty_folder(recording: OpenRecording, sid: int, configured: PurePosixPath | None) -> bool:
+    """Return whether the server has an empty ``version-2``, or an empty folder with the configured name."""
+    names = {DATA_FOLDER, configured.name} if configured else {DATA_FOLDER}
+    # A folder without an owner may be this server's.
+    empty = (folder for owner in (sid, None) for folder in recording.files.empty_folders.get(owner, ()))
+    return any(unpack_path(folder).name in names for folder in empty)
 
 
 def _has_standalone_thread(logs: Iterable[ServerLog]) -> bool:

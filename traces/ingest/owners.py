@@ -32,6 +32,16 @@ def parse_server_number(name: str) -> int | None:
     return int(match[1]) if match else None
 
 
+def _group_by_number(located: Iterable[tuple[str, int]]) -> dict[int, set[int]]:
+    """Return the servers of (folder or container, sid) pairs, by the innermost server number in the path."""
+    groups: dict[int, set[int]] = defaultdict(set)
+    for path, sid in located:
+        numbers = map(parse_server_number, reversed(path.split("/")))
+        if (number := next((each for each in numbers if each is not None), None)) is not None:
+            groups[number].add(sid)
+    return groups
+
+
 class FolderOwners:
     """The server to which each folder belongs."""
 
@@ -39,17 +49,17 @@ class FolderOwners:
         self.sid_by_folder: dict[str, int] = {}
         # Added to the number in a name. Kubernetes numbers pods from 0, and their ids usually start at 1.
         self._offset = 0
+        # The servers whose ``myid`` is in a folder with another number, so that their own number names none.
+        self._misnamed: set[int] = set()
 
     def learn_offset(self, located: Iterable[tuple[str, int]]) -> None:
         """Adopt the offset 1 if all known (folder or container, sid) pairs have it."""
-        offsets = set()
-        for start, sid in [*self.sid_by_folder.items(), *located]:
-            folder = start
-            while folder and parse_server_number(folder) is None:
-                folder = get_dirname(folder)
-            if (number := parse_server_number(folder)) is not None:
-                offsets.add(sid - number)
-        self._offset = int(offsets == {1})
+        with_myid = _group_by_number(self.sid_by_folder.items())
+        groups = (*with_myid.items(), *_group_by_number(located).items())
+        self._offset = int({sid - number for number, sids in groups for sid in sids} == {1})
+        # A folder with several servers, such as that of the whole recording, is not named after one of them.
+        alone = [(number + self._offset, *sids) for number, sids in with_myid.items() if len(sids) == 1]
+        self._misnamed = {sid for named, sid in alone if named != sid}
 
     def propagate(self, logs: Iterable[tuple[str, int]]) -> None:
         """Assign each folder that holds only one server's files, given the (folder, sid) pairs of the logs.
@@ -69,7 +79,7 @@ class FolderOwners:
     def parse_id(self, name: str) -> int | None:
         """Return the id that the name of a folder, file or container implies, or ``None``."""
         number = parse_server_number(name)
-        return None if number is None else number + self._offset
+        return None if number is None or number + self._offset in self._misnamed else number + self._offset
 
     def find_report_owner(self, name: str) -> int | None:
         """Return the owner of a four-letter command's output, which may be named ``zk2.mntr`` or ``srvr-2.txt``."""

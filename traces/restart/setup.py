@@ -14,6 +14,7 @@ from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.ingest.config_files import is_same_address, read_config_files
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG
+from zabcheck.traces.ingest.file_types import PACKED_PATTERN
 from zabcheck.traces.membership.config_events import decode_configuration
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.results.recovery import StartFailure
@@ -30,7 +31,6 @@ if TYPE_CHECKING:
 
 IGNORES_SUFFIXES = "up to 3.5.10"  # ``Util.getZxidFromName``
 ARCHIVE_PATTERN = re.compile(r"\.(?:tar|t[gbx]z2?|zip|7z)(?:\.|$)", re.IGNORECASE)
-PACKED_PATTERN = re.compile(r"\.(?:xz|bz2|zst|lz4|zip|7z|Z)$")
 RENAMED_PATTERN = re.compile(r"(?:log|snapshot)[._-][0-9a-f]+00[0-9a-f]{6}|^(?:log|snapshot)\.[0-9a-f]+[-_~]")
 
 

@@ -20,6 +20,8 @@ from zabcheck.traces.results.status import ProblemKind
 ARCHIVES = {
     "probed": ("tests/data/disks/ensembles.tar.xz", "disks/probed"),
     "diverged": ("tests/data/disks/ensembles.tar.xz", "disks/diverged"),
+    "background-snapshot": ("tests/data/disks/ensembles.tar.xz", "disks/background-snapshot"),
+    "full-restart": ("tests/data/recordings/leader-changes.tar.xz", "leader-changes/full-restart/after"),
     "torn-alone": ("tests/data/restart/recoveries.tar.xz", "ensembles/torn-alone"),
     "lost-write": ("src/zabcheck/recordings/lost-write.zip", "lost-write"),
     "trunc-then-snap": ("tests/data/recordings/trunc-then-snap.tar.gz", "trunc-then-snap"),
