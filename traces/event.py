@@ -109,7 +109,7 @@ class Recording(Base, tag="recording"):
     tree_faults: tuple[TreeFault, ...] = ()
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
     has_doubtful_files: bool = False
-    """Whether the exported recording had an unusable file, a guessed disk, or disks without a known safe start."""
+    """Whether the files of the exported recording had a reason against a pass that its events do not show."""
 
 
 class Unrecognised(Base, tag="unrecognised"):

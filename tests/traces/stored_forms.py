@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any
 from tests.stored_recordings import SERVER_FOLDER_PATTERN, unpack_all
 from zabcheck import validate
 from zabcheck.checker import UsageError
+from zabcheck.cli.main import main as main_command
 from zabcheck.reports.commands.plan import serialize_plan
 
 if TYPE_CHECKING:
@@ -255,17 +256,31 @@ def summarize_wiped(root: Path, plain: Path) -> dict[str, Any]:
     return summarize(wiped)
 
 
-def find_unearned_pass(wiped: dict[str, Any], stored: dict[str, Any]) -> str | None:
-    """Describe a pass that only the copies of wiped disks give. A copy may rightly show a loss."""
+def find_unearned_pass(plain: dict[str, Any], stored: dict[str, Any]) -> str | None:
+    """Describe a pass that only the stored form has. A copy may rightly show a loss."""
     if stored["status"] == "error":
         return stored["error"]
     if stored["status"] in HARMS:
         return None
-    before, after = ({"status": each["status"], **each.get("guarantees", {})} for each in (wiped, stored))
+    before, after = (
+        {"status": each["status"], "safety": each.get("safety"), **each.get("guarantees", {})}
+        for each in (plain, stored)
+    )
     gained = [
-        key for key, value in after.items() if value in ("healthy", "holds") and before.get(key) != value
+        key
+        for key, value in after.items()
+        if value in ("healthy", "safe", "holds") and before.get(key) != value
     ]
     return f"{before} -> {after}" if gained else None
+
+
+def find_exported_pass(recording: Path, expected: dict[str, Any], events: Path) -> str | None:
+    """Describe a pass that only the recording's event file has."""
+    if main_command(["trace", str(recording), "--output", str(events), "--quiet"]):
+        return None
+    exported = summarize(events)
+    events.unlink()
+    return None if exported["status"] == "error" else find_unearned_pass(expected, exported)
 
 
 def summarize(path: Path) -> dict[str, Any]:
@@ -322,13 +337,15 @@ def find_fault(plain: dict[str, Any], stored: dict[str, Any], *, is_only_packed:
 
 
 def check_forms(recording: Path, seeds: range, work: Path) -> Iterator[tuple[str, str | None]]:
-    """For a packed, a rearranged and an obscured form from each seed, yield the status change and any fault.
+    """Yield the status change and any fault of the export, and of each seed's packed, rearranged and obscured form.
 
     Three successive seeds use all `OBSCURINGS`.
     """
     plain = shutil.copytree(recording, work / "plain" / "recording")
     unpack_disks(plain)
     expected = summarize(plain)
+    fault = find_exported_pass(plain, expected, work / "events.jsonl")
+    yield "exported", fault and f"{plain}: {fault}"
     for seed in seeds:
         random = Random(f"{seed} {recording.name}")
         has_roots = any(plain.glob(f"*/*/{DATA_FOLDER}"))

@@ -40,6 +40,36 @@ def test_an_export_keeps_the_doubt_about_a_diverged_disk(spoil, tmp_path):
     assert "safe" not in (validate(root).safety, validate(events).safety)
 
 
+def test_an_export_keeps_a_suspected_loss_since_an_earlier_archive(tmp_path):
+    shutil.unpack_archive(ROOT / "tests/data/recordings/leader-changes.tar.xz", tmp_path)
+    paths = [str(tmp_path / "leader-changes/rolled-back" / name) for name in ("before", "after")]
+    events = tmp_path / "events.jsonl"
+    assert main(["trace", *paths, "--output", str(events)]) == 0
+    assert {(each.status, each.safety) for each in map(validate, (paths, events))} == {
+        ("inconclusive", "undecided")
+    }
+
+
+def test_an_export_keeps_the_doubt_about_wiped_disks(tmp_path):
+    root, events = unpack("full-restart", tmp_path), tmp_path / "events.jsonl"
+    assert main(["trace", str(root), "--output", str(events)]) == 0
+    assert validate(events).status == "healthy"
+    for path in list(root.glob("s?/version-2/*")):
+        path.unlink()
+    assert main(["trace", str(root), "--output", str(events)]) == 0
+    assert (validate(events).status, validate(events).safety) == ("inconclusive", "undecided")
+
+
+def test_an_earlier_export_does_not_hide_diverged_disks(tmp_path):
+    root = unpack("diverged", tmp_path)
+    earlier = shutil.copytree(root, tmp_path / "earlier")
+    shutil.rmtree(earlier / "s2/data/version-2")
+    shutil.copytree(earlier / "s1/data/version-2", earlier / "s2/data/version-2")
+    assert main(["trace", str(earlier), "--output", str(root / "events.jsonl")]) == 0
+    assert validate(root / "events.jsonl").safety == "safe"
+    assert validate(root).safety == "undecided"
+
+
 @pytest.fixture
 def outage(tmp_path):
     shutil.unpack_archive(ROOT / "src/zabcheck/recordings/lost-volume.zip", tmp_path / "r")

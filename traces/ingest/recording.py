@@ -98,7 +98,7 @@ if TYPE_CHECKING:
 RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
-DOUBTFUL_EXPORT = "the exported recording had an unusable file or a doubtful disk; validate its own files"
+DOUBTFUL_EXPORT = "the exported recording had a problem that its events do not show; validate its own files"
 
 
 @dataclass(frozen=True)
@@ -411,6 +411,7 @@ def open_recording(
 
     selection = select_sources(files)
     notes += selection.notes
+    read_errors += selection.read_errors
     layouts = _find_disks(found, read_errors)
     notes += _describe_layouts(layouts, root)
     recording = OpenRecording(

@@ -342,4 +342,4 @@ def test_oracle_rejects_false_losses_and_passes(before, after, is_fault):
 )
 def test_stored_form_decides_no_result(name, seeds, tmp_path):
     faults = [fault for _, fault in check_forms(unpack(name, tmp_path), seeds, tmp_path / "forms")]
-    assert faults == [None] * 3 * len(seeds)
+    assert faults == [None] * (1 + 3 * len(seeds))
