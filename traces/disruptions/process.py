@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class _PeerErrors(NamedTuple):
-    """What the other servers noticed of an absent one."""
+    """The errors that the other servers logged about an absent one."""
 
     timeouts: list[ReportedError]  # at the start of the absence
     closes: list[ReportedError]  # by the absent server, at the start of the absence

@@ -26,7 +26,7 @@ TAR_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst)(?:\.|$)", re.IGNORECAS
 
 
 class Content(Enum):
-    """What a member of an archive would add to the recording."""
+    """The kind of input that a member of an archive would add to the recording."""
 
     NOTHING = auto()
     SETTINGS = auto()  # a ``myid`` or a zoo.cfg

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 
 class Basis(Enum):
-    """What a failed check rests on in a text log, which can lose or reorder lines without leaving a mark."""
+    """The evidence for a failed check in a text log, which can lose or reorder lines undetectably."""
 
     PRESENT_EVENTS = auto()  # no further line could make them legal
     ABSENT_LINE = auto()  # so the finding is at most inconclusive
