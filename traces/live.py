@@ -20,7 +20,7 @@ from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
 from zabcheck.traces.ingest.cut_lines import check_last_lines, describe_cut_line
 from zabcheck.traces.ingest.inventory import build_inventory
-from zabcheck.traces.ingest.recording import merge_by_wall_clock
+from zabcheck.traces.ingest.recording import list_rotations, merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
 from zabcheck.traces.linearizability.outcome import add_history_check, build_skipped_check
 from zabcheck.traces.membership.members import build_recorded_ensemble
@@ -192,7 +192,7 @@ class LiveValidator:
         """Close the logs and return the final outcome."""
         for log in self._logs.values():
             self._validator.feed(redact_stream(self.recording, log.close()))
-        files = [file for groups in self.recording.files.logs.values() for file in chain(*groups.values())]
+        files = list(chain(*list_rotations(self.recording.files)))
         for file in files:
             if file.scan:
                 file.scan.clear()

@@ -392,7 +392,7 @@ def open_recording(
     missing_logs = _list_missing_logs(files)
     notes += _describe_files(files, root)
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
-    notes += check_last_lines(files.event_files, chain(*_list_rotations(files)))
+    notes += check_last_lines(files.event_files, chain(*list_rotations(files)))
 
     headers = list(filter(None, map(_read_header, files.event_files)))
     header = next(iter(headers), None)
@@ -528,7 +528,7 @@ def _find_disks(found: _FoundFiles, read_errors: list[str]) -> dict[int, DiskLay
     return layouts
 
 
-def _list_rotations(files: DiscoveredFiles) -> list[list[ServerLog]]:
+def list_rotations(files: DiscoveredFiles) -> list[list[ServerLog]]:
     """Return the files of each log of each server."""
     return [logs for groups in files.logs.values() for logs in groups.values()]
 
@@ -537,7 +537,7 @@ def _list_missing_logs(files: DiscoveredFiles) -> list[Sequence[str]]:
     """Return the names in each run of rotated files that is missing."""
     return [
         missing
-        for logs in _list_rotations(files)
+        for logs in list_rotations(files)
         for index in range(len(logs))
         if (missing := list_missing_before(logs, index))
     ]
@@ -551,7 +551,7 @@ def _describe_files(files: DiscoveredFiles, root: str) -> Iterator[str]:
         yield f"ignored as unrecognized: {', '.join(path.removeprefix(root) for path in ignored)}"
     for error in files.skipped.values():
         yield f"skipped {error}"
-    if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*_list_rotations(files))):
+    if any(is_slowed_by_missing_hyperscan(log.size) for log in chain(*list_rotations(files))):
         yield (
             "the package hyperscan cannot be imported, so every log line was parsed, which is slower; "
             "reinstall it with `pip install --force-reinstall hyperscan`"
