@@ -11,7 +11,7 @@ import msgspec
 
 from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off, strip_padding
 from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording
 
@@ -63,7 +63,7 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
                 raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
             if is_cut_off(line):
                 return
-            line = line.rstrip(b"\0")  # a power loss may leave these in place of the line end
+            line = strip_padding(line)
         if text := line.removeprefix(BOM_UTF8).strip():
             yield decode_line(text, f"{name}, line {number}")
 

@@ -20,7 +20,7 @@ import msgspec
 from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.java_compat import to_unsigned64
-from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off, strip_padding
 from zabcheck.input_limits import HISTORY_ARRAY_SIZE, JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
@@ -112,7 +112,7 @@ def is_no_node_error(error: str) -> bool:
 def _skip_comments(lines: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
     """Yield the lines that are neither blank nor comments, with their numbers."""
     for number, line in enumerate(lines, 1):
-        text = line.removeprefix(BOM_UTF8).lstrip()
+        text = strip_padding(line).removeprefix(BOM_UTF8).lstrip()
         if text and not text.startswith(COMMENT_PREFIXES):
             yield number, text
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.json_lines import strip_text_padding
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import JEPSEN_HISTORY_SIZE
 from zabcheck.traces.readers.edn import EdnError, EdnReader, Name
@@ -126,7 +127,7 @@ def _read_maps(source: Source, edn: EdnReader) -> list[tuple[str, dict[str, Any]
 
 def _read_json_values(text: str) -> Iterator[tuple[int, Any]]:
     """Yield the offset and content of each element of an array, or of each value in JSON Lines."""
-    decoder, text = json.JSONDecoder(), text.rstrip()
+    decoder, text = json.JSONDecoder(), strip_text_padding(text).rstrip()
     is_array = text.lstrip().startswith("[")
     offset = text.index("[") + 1 if is_array else 0
     while True:

@@ -35,5 +35,16 @@ def is_cut_off(line: bytes) -> bool:
     return is_unwritten or (_opens_object(line) and not is_complete(line))
 
 
+def strip_padding(line: bytes) -> bytes:
+    """Remove the NUL bytes that a power loss may leave in place of the line end of a complete last line."""
+    return line.rstrip(b"\0") if line.endswith(b"\0") and is_complete(line) else line
+
+
+def strip_text_padding(text: str) -> str:
+    """Apply `strip_padding` to the last line of a decoded file."""
+    is_padded = text.endswith("\0") and is_complete(text.rpartition("\n")[2].encode(errors="replace"))
+    return text.rstrip("\0") if is_padded else text
+
+
 def _opens_object(line: bytes) -> bool:
     return line.removeprefix(BOM_UTF8).lstrip().startswith(b"{")

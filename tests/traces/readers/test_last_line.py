@@ -109,6 +109,7 @@ LINE_ENDS = {
     "half of CRLF": (b"\r\n", b"\r"),
     "spaces": (b"\n", b" \t"),
     "blank lines": (b"\n", b"\n\n  "),
+    "NUL bytes": (b"\n", bytes(9)),
 }
 CUTS = {
     "first byte": lambda line: line[:1],
