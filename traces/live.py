@@ -18,7 +18,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
 from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
-from zabcheck.traces.ingest.cut_lines import check_last_lines, describe_cut_line
+from zabcheck.traces.ingest.cut_lines import check_last_lines, drop_log_notes
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.recording import list_rotations, merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
@@ -226,7 +226,6 @@ class LiveValidator:
 
 
 def _renew_cut_notes(recording: OpenRecording, logs: Sequence[ServerLog]) -> OpenRecording:
-    """Return the recording with notes on the lines that are cut off now. Earlier ones may have been completed."""
-    outdated = {recording.redact_message(describe_cut_line(log)) for log in logs}
-    kept = (note for note in recording.notes if note not in outdated)
+    """Return the recording with notes on the lines that are cut off or invalid now. The logs may have grown."""
+    kept = drop_log_notes(recording.notes, logs, recording.redact_message)
     return replace(recording, notes=(*kept, *map(recording.redact_message, check_last_lines((), logs))))

@@ -1,10 +1,13 @@
-"""Finds the event files and JSON logs that end in a line that is cut off, which their readers skip."""
+"""Finds the lines that the readers of event files and JSON logs skip: a cut last line, and a log's invalid JSON."""
 
 from __future__ import annotations
 
+import io
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
+
+import msgspec
 
 from zabcheck.formats import json_lines
 from zabcheck.formats.errors import UnreadableError
@@ -13,21 +16,30 @@ from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Recording
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME
-from zabcheck.traces.readers.logs.json_layout import is_complete_json_line, is_cut_json_line
+from zabcheck.traces.readers.logs.chunks import count_lines, read_chunks
+from zabcheck.traces.readers.logs.export_rows import ExportedLog
+from zabcheck.traces.readers.logs.json_layout import (
+    is_complete_json_line,
+    is_cut_json_line,
+    is_invalid_json_line,
+)
+from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYTES
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.files import ServerLog
 
 # A JSON log has an object within this many bytes, after any output of the start script.
 HEAD_BYTES = 1 << 16
+# Checks the syntax of objects without building them.
+_OBJECT_DECODER = msgspec.json.Decoder(msgspec.defstruct("AnyObject", ()))
 
 
 def check_last_lines(event_files: Iterable[Source], logs: Iterable[ServerLog]) -> list[str]:
-    """Return a note for each file whose last line is cut off.
+    """Return a note for each file whose last line is cut off, and for each log with invalid JSON.
 
     Raises:
         UnreadableError: ``zabcheck trace`` wrote such a file.
@@ -38,13 +50,73 @@ def check_last_lines(event_files: Iterable[Source], logs: Iterable[ServerLog]) -
     if export := next(filter(_is_export, cut_files), None):
         reason = "the last line is cut off, so a part of the exported recording is missing"
         raise UnreadableError(export.name, None, reason, hint="copy or export the file again")
-    log_files = {log.name: log for log in logs}.values()  # several servers may share a file
-    cut_files += (log for log in log_files if _is_json_log(log) and _ends_in_cut_log_line(log))
-    return list(map(describe_cut_line, cut_files))
+    notes = list(map(_describe_cut_line, cut_files))
+    log_files = {log.open: log for log in logs}.values()  # several servers may share a file
+    for log in filter(_is_json_log, log_files):
+        notes += _check_json_log(log)
+    return notes
 
 
-def describe_cut_line(source: Source) -> str:
+def drop_log_notes(
+    notes: Iterable[str], logs: Iterable[ServerLog], redact: Callable[[str], str]
+) -> list[str]:
+    """Return the notes without those that `check_last_lines` gave for these logs, and that ``redact`` converted."""
+
+    def strip_numbers(note: str) -> str:
+        return note.rsplit(": ", 1)[0]
+
+    samples = (
+        note for log in logs for note in (_describe_cut_line(log), _describe_invalid_lines(log, 1, 1, 1))
+    )
+    outdated = {strip_numbers(redact(note)) for note in samples}
+    return [note for note in notes if strip_numbers(note) not in outdated]
+
+
+def _describe_cut_line(source: Source) -> str:
     return f"the last line of {source.name} is cut off"
+
+
+def _describe_invalid_lines(log: ServerLog, count: int, line_count: int, number: int) -> str:
+    return f"skipped invalid JSON in {log.name}: {count} of {line_count} lines, starting at line {number}"
+
+
+def _check_json_log(log: ServerLog) -> Iterator[str]:
+    """Yield the notes on the lines of a JSON log that the parser skips."""
+    numbers, line_count = _find_invalid_lines(log)
+    if _ends_in_cut_log_line(log):
+        yield _describe_cut_line(log)
+        numbers = [number for number in numbers if number < line_count]
+    if isinstance(log, ExportedLog):
+        numbers = [log.row_numbers[number - 1] for number in numbers]
+    if numbers:
+        yield _describe_invalid_lines(log, len(numbers), line_count, min(numbers))
+
+
+def _find_invalid_lines(log: ServerLog) -> tuple[list[int], int]:
+    """Return the numbers of the invalid lines, and the number of all lines.
+
+    The scanner cannot count them, because it parses only the lines that have a keyword.
+    """
+    numbers, line_count = list[int](), 0
+    with suppress(UnreadableError), log.open() as stream:  # its reader reports the error
+        for chunk in filter(None, read_chunks(stream)):
+            report_reading()
+            if not _has_only_plain_objects(chunk):
+                lines = enumerate(io.BytesIO(ANSI_ESCAPE_PATTERN.sub(b"", chunk)), line_count + 1)
+                numbers += (number for number, line in lines if is_invalid_json_line(line[:MAX_LINE_BYTES]))
+            line_count += count_lines(chunk) + (not chunk.endswith(b"\n"))
+    return numbers, line_count
+
+
+def _has_only_plain_objects(chunk: bytes) -> bool:
+    """Return whether each line is a valid object that the parser reads whole, and that wraps no other line of JSON."""
+    lines = chunk.splitlines()
+    if b'"{\\"' in chunk or max(map(len, lines)) >= MAX_LINE_BYTES:
+        return False
+    try:
+        return len(_OBJECT_DECODER.decode_lines(chunk)) == len(lines)
+    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+        return False
 
 
 def ends_in_cut_event(source: Source) -> bool:

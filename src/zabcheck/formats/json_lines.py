@@ -16,8 +16,13 @@ _TOKEN_PATTERN = re.compile(rb'"(?:[^"\\]++|\\.)*+"?|[{}]', re.DOTALL)
 
 def is_complete(line: bytes) -> bool:
     """Return whether the line opens an object and closes it. The object need not be valid."""
+    return find_object_end(line) is not None
+
+
+def find_object_end(line: bytes) -> int | None:
+    """Return the offset after the object that the line opens, if the line is complete."""
     if not _opens_object(line):
-        return False
+        return None
     depth = 0
     for token in _TOKEN_PATTERN.finditer(line):
         if token[0] == b"{":
@@ -25,8 +30,8 @@ def is_complete(line: bytes) -> bool:
         elif token[0] == b"}":
             depth -= 1
             if depth == 0:
-                return True
-    return False
+                return token.end()
+    return None
 
 
 def is_cut_off(line: bytes) -> bool:

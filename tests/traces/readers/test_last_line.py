@@ -251,6 +251,107 @@ def test_following_mentions_only_a_line_that_stays_cut_off(start, end, is_cut):
     assert ("the last line of lines.jsonl is cut off" in validator.finish().remarks) is is_cut
 
 
+WARNING = (
+    "2026-03-01 04:00:02,000 [myid:3] - WARN  [main:QuorumCnxManager@1] - "
+    "Cannot open channel to 12 at election address /a:3888"
+)
+JSON_LOGS = {
+    "ECS": lambda log: relaid(entries(log), "ECS"),
+    "Docker": lambda log: relaid(entries(log), "upstream", "json-file"),
+    "ECS in Docker": lambda log: relaid(entries(log), "ECS", "json-file"),
+    "prefixed": lambda log: relaid(entries(log), "Logstash", "CRI"),
+    "journald": lambda log: [json.dumps({"MESSAGE": line, "_PID": "7"}) for line in log.splitlines()],
+}
+DAMAGES = {
+    "no end": lambda line: line[:-3],
+    "no start": lambda line: line[line.index(b'{"') + 12 :],
+    "no comma": lambda line: line.replace(b'", "', b'" "'),
+    "continued by the next process": lambda line: line[:-9] + line,
+    "no line end": lambda line: line + line,
+}
+each_json_log = pytest.mark.parametrize("form", JSON_LOGS.values(), ids=JSON_LOGS)
+
+
+def split_warning(form):
+    """Return the lines of `LOG` and the line of `WARNING` in a form of JSON."""
+    *lines, warning = (line.encode() for line in form(LOG + WARNING))
+    assert len(read_recording(save(terminate([*lines, warning])))[0]) > len(
+        read_recording(save(terminate(lines)))[0]
+    )
+    return lines, warning
+
+
+@each_json_log
+@pytest.mark.parametrize("end", [b"", b"\n"])
+def test_cut_warning_yields_no_event(form, end):
+    lines, warning = split_warning(form)
+    expected, other_notes = read_recording(save(terminate(lines)))
+    content, notes = read_recording(save(terminate(lines) + warning[:-3] + end))
+    assert content == expected
+    assert {*notes} - {*other_notes} == {"the last line of lines.jsonl is cut off"}
+
+
+@pytest.mark.slow
+@each_json_log
+@pytest.mark.parametrize("damage", DAMAGES.values(), ids=DAMAGES)
+@pytest.mark.parametrize("index", [0, 2])
+def test_invalid_log_lines_are_counted_and_read_as_lost(form, damage, index):
+    lines, warning = split_warning(form)
+    expected, other_notes = read_recording(save(terminate(lines)))
+    lines[index:index] = [damage(warning)] * 2
+    content, notes = read_recording(save(terminate(lines)))
+    assert content == expected
+    assert {*notes} - {*other_notes} == {
+        f"skipped invalid JSON in lines.jsonl: 2 of 6 lines, starting at line {index + 1}"
+    }
+
+
+def test_invalid_json_within_a_docker_line_is_skipped():
+    lines, warning = split_warning(JSON_LOGS["ECS in Docker"])
+    expected, _ = read_recording(save(terminate(lines)))
+    content, notes = read_recording(
+        save(terminate([*lines, *encode({"log": json.loads(warning)["log"][:-4]})]))
+    )
+    assert content == expected
+    assert "skipped invalid JSON in lines.jsonl: 1 of 5 lines, starting at line 5" in notes
+
+
+@pytest.mark.slow
+def test_invalid_line_without_a_keyword_is_counted_in_a_large_log():
+    lines, _ = split_warning(JSON_LOGS["ECS"])
+    filler = [lines[-1].replace(b"LEADING", b"other")] * 6000
+    _, notes = read_recording(save(terminate([*lines, *filler, filler[0][:-3], *filler])))
+    assert "skipped invalid JSON in lines.jsonl: 1 of 12005 lines, starting at line 6005" in notes
+
+
+@each_json_log
+def test_other_output_and_encodings_are_not_invalid_json(form):
+    lines, warning = split_warning(form)
+    expected = read_recording(save(terminate([*lines, warning])))
+    start = b"Using config: /conf/zoo.cfg"
+    assert read_recording(save(terminate([start, *lines, warning.replace(b"/a:", b"/\xe9:")]))) == expected
+
+
+def test_labels_before_a_line_of_text_are_not_invalid_json():
+    labelled = [b'{"job": "zk"} ' + line for line in LOG.encode().splitlines()]
+    assert read_recording(save(terminate(labelled))) == read_recording(save(LOG.encode()))
+
+
+@pytest.mark.slow
+def test_following_counts_the_invalid_lines_once():
+    lines, warning = split_warning(JSON_LOGS["Docker"])
+    addition = terminate([warning[:-3], warning])
+    path = save(terminate(lines) + addition)
+    validator = LiveValidator(open_recording([str(path)]))
+    list(validator.poll_events())
+    with path.open("ab") as file:
+        file.write(addition)
+    list(validator.poll_events())
+    assert [remark for remark in validator.finish().remarks if "invalid JSON" in remark] == [
+        "skipped invalid JSON in lines.jsonl: 2 of 8 lines, starting at line 5"
+    ]
+
+
 def test_object_in_a_line_of_text_does_not_complete_it():
     start = LOG + '2026-03-01 04:00:02,000 [myid:3] - INFO  [main:QuorumPeer@1] - LOOKING {"a": 1}'
     assert read_recording(save(start.encode())) == read_recording(save(LOG.encode()))

@@ -2,7 +2,7 @@
 
 A log is written by many threads, may be truncated anywhere, and at DEBUG or TRACE contains raw client data, so no
 content is an error. A line without a header is counted and attached to the preceding line as a continuation,
-typically a stack trace.
+typically a stack trace. In a JSON log, an invalid line is skipped, and `cut_lines` reports it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,12 @@ from zabcheck.traces.readers.logs.java_exceptions import (
     UNCAUGHT_PREFIX,
     keep_continuation,
 )
-from zabcheck.traces.readers.logs.json_layout import infer_json_layout, is_complete_json_line
+from zabcheck.traces.readers.logs.json_layout import (
+    JsonLayout,
+    infer_json_layout,
+    is_complete_json_line,
+    is_invalid_json_line,
+)
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, infer_layout
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS, match_message
 
@@ -218,6 +223,8 @@ class LineParser:
         layout = self.layouts.recent[0]
         if match := layout.match(raw):
             self._parse_header(raw, layout, match)
+        elif b'"' in raw and is_invalid_json_line(raw):
+            self._parse_invalid_json(raw)
         elif other := self.layouts.match_other_layout(raw):
             line = self._parse_header(raw, *other)
             # Only lines that are never skipped may decide how later lines are read.
@@ -287,6 +294,12 @@ class LineParser:
             for part in following.split(b"\n"):
                 keep_continuation(record.continuation, part)
         return line
+
+    def _parse_invalid_json(self, raw: bytes) -> None:
+        if any(isinstance(layout, JsonLayout) for layout in self.layouts.recent):
+            self.stats.without_header += 1
+        else:  # in a text log, an exception may quote it
+            self._parse_continuation(raw)
 
     def _parse_continuation(self, raw: bytes) -> None:
         prefix, raw = self._layout.strip_prefix(raw)
