@@ -110,6 +110,8 @@ class Recording(Base, tag="recording"):
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
     has_doubtful_files: bool = False
     """Whether the files of the exported recording had a reason against a pass that its events do not show."""
+    event_count: int | None = None
+    """The number of events after the header of an export, including those that a gap in ``seq`` shows to be lost."""
 
 
 class Unrecognised(Base, tag="unrecognised"):

@@ -304,7 +304,10 @@ def generate_events() -> Iterator[str]:
             ),
             (
                 "An event file from `zabcheck trace`",
-                "An error. The file lists one source after another, so whole sources may be missing",
+                (
+                    "An error, as is a cut [at a line end](recordings.md#event-files). The file lists one source "
+                    "after another, so whole sources may be missing"
+                ),
             ),
             (
                 "A client history, a step log, a Jepsen history or a log export",

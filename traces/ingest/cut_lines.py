@@ -13,9 +13,7 @@ from zabcheck.formats import json_lines
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.input_limits import JSON_LINE_LENGTH
-from zabcheck.traces import jsonl
-from zabcheck.traces.event import Recording
-from zabcheck.traces.ingest.member_inference import EXPORTER_NAME
+from zabcheck.traces.ingest.cut_exports import check_exports
 from zabcheck.traces.readers.logs.chunks import count_lines, read_chunks
 from zabcheck.traces.readers.logs.export_rows import ExportedLog
 from zabcheck.traces.readers.logs.json_layout import (
@@ -27,7 +25,7 @@ from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYT
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.files import ServerLog
@@ -38,18 +36,14 @@ HEAD_BYTES = 1 << 16
 _OBJECT_DECODER = msgspec.json.Decoder(msgspec.defstruct("AnyObject", ()))
 
 
-def check_last_lines(event_files: Iterable[Source], logs: Iterable[ServerLog]) -> list[str]:
+def check_last_lines(event_files: Sequence[Source], logs: Iterable[ServerLog]) -> list[str]:
     """Return a note for each file whose last line is cut off, and for each log with invalid JSON.
 
     Raises:
-        UnreadableError: ``zabcheck trace`` wrote such a file.
+        UnreadableError: an export of ``zabcheck trace`` lacks its end.
     """
     cut_files = list(filter(ends_in_cut_event, event_files))
-    # A server that is killed leaves the events of a shorter run. An export lists one source after another, so its
-    # start may have a client's writes without the disks that keep them, or lack the sign of a loss.
-    if export := next(filter(_is_export, cut_files), None):
-        reason = "the last line is cut off, so a part of the exported recording is missing"
-        raise UnreadableError(export.name, None, reason, hint="copy or export the file again")
+    check_exports(event_files, cut_files)
     notes = list(map(_describe_cut_line, cut_files))
     log_files = {log.open: log for log in logs}.values()  # several servers may share a file
     for log in filter(_is_json_log, log_files):
@@ -122,12 +116,6 @@ def _has_only_plain_objects(chunk: bytes) -> bool:
 def ends_in_cut_event(source: Source) -> bool:
     line = _read_last_line(source)
     return not line.endswith(b"\n") and json_lines.is_cut_off(line)  # with a line end, it is an error
-
-
-def _is_export(source: Source) -> bool:
-    with source.open() as stream:
-        header = next(jsonl.read(stream, source.name), None)
-    return isinstance(header, Recording) and header.made_by == EXPORTER_NAME
 
 
 def _is_json_log(log: ServerLog) -> bool:
