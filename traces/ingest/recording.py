@@ -35,7 +35,6 @@ from zabcheck.model.zookeeper.catalog.unmodeled_settings import (
     find_unmodeled_settings,
 )
 from zabcheck.model.zookeeper.catalog.versions import match_release, version_key
-from zabcheck.traces import jsonl
 from zabcheck.traces.event import (
     Configured,
     Lock,
@@ -50,6 +49,7 @@ from zabcheck.traces.ingest.config_files import (
     read_config_files,
     select_latest_ensembles,
 )
+from zabcheck.traces.ingest.cut_exports import count_events, read_header
 from zabcheck.traces.ingest.cut_lines import check_last_lines
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
@@ -207,9 +207,13 @@ class OpenRecording:
             log_ends=ends,
             tree_faults=faults,
             has_doubtful_files=has_doubtful_files,
+            event_count=count_events(self._read_exported_events(has_runs=True)),
         )
         yield header
-        yield from (event for event in self.read_events() if event.track != header.track)
+        yield from self._read_exported_events(has_runs=False)
+
+    def _read_exported_events(self, *, has_runs: bool) -> Iterator[Base]:
+        yield from (event for event in self.read_events(has_runs=has_runs) if event.track != "recording")
         yield from chain.from_iterable(self.read_extra_logs())
 
     def read_extra_logs(self) -> list[Iterator[Base]]:
@@ -394,7 +398,7 @@ def open_recording(
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     notes += check_last_lines(files.event_files, chain(*list_rotations(files)))
 
-    headers = list(filter(None, map(_read_header, files.event_files)))
+    headers = list(filter(None, map(read_header, files.event_files)))
     header = next(iter(headers), None)
     if any(each.has_doubtful_files for each in headers):
         read_errors.append(DOUBTFUL_EXPORT)
@@ -600,13 +604,6 @@ def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_error
         f"no ZooKeeper logs, data directories or packet captures found in {inputs}{found}",
         hint="pass complete server logs; a short excerpt may contain no message that zabcheck recognizes",
     )
-
-
-def _read_header(source: Source) -> Recording | None:
-    """Return the header of an event file, or ``None`` if it has none."""
-    with source.open() as stream:
-        first = next(jsonl.read(stream, source.name), None)
-    return first if isinstance(first, Recording) else None
 
 
 def _resolve_release(
