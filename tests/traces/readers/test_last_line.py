@@ -211,6 +211,48 @@ def test_refuses_a_cut_export():
         open_recording([str(save(exported[:-2]))])
 
 
+def export_lines(path):
+    return jsonl.lines(open_recording([str(path)], allow_bundled=True).export_events()).splitlines()
+
+
+@pytest.mark.parametrize("separator", [b"\n", b"\r\n\r\n"])
+@pytest.mark.parametrize("count", range(1, len(TWO_LEADERS)))
+def test_refuses_an_export_that_is_cut_at_a_line_end(count, separator):
+    lines = export_lines(save(terminate(TWO_LEADERS)))
+    with pytest.raises(UsageError, match=f"{count - 1} of the 3 exported events"):
+        open_recording([str(save(separator.join(lines[:count]) + separator))])
+
+
+def test_gap_in_an_export_is_not_a_cut_and_does_not_hide_one():
+    header, _, *others = export_lines(save(terminate(TWO_LEADERS)))
+    lines = export_lines(save(terminate([header, *others])))
+    assert len(read_recording(save(terminate(lines)))[0]) == 3
+    with pytest.raises(UsageError, match="2 of the 3 exported events"):
+        open_recording([str(save(terminate(lines[:-1])))])
+
+
+def test_split_export_needs_all_its_parts():
+    lines = export_lines(save(terminate(TWO_LEADERS)))
+    parts = [str(save(terminate([line]), f"part-{index}.jsonl")) for index, line in enumerate(lines)]
+    assert len(list(open_recording(parts).read_events())) == len(lines)
+    with pytest.raises(UsageError, match="2 of the 3 exported events"):
+        open_recording(parts[:-1])
+
+
+def test_export_without_a_count_opens():
+    header, *others = export_lines(save(terminate(TWO_LEADERS)))
+    fields = json.loads(header)
+    del fields["event_count"]
+    assert len(read_recording(save(terminate([*encode(fields), *others[:-1]])))[0]) == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["lost-write", "damaged-disk"])
+def test_export_states_the_number_of_its_events(name):
+    header, *others = export_lines(name)
+    assert json.loads(header)["event_count"] == len(others)
+
+
 @pytest.mark.slow
 def test_history_in_a_cut_event_file_is_not_complete():
     events = open_recording([str(save(terminate(HISTORY)))]).read_events()
