@@ -34,6 +34,23 @@ MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
 MAX_ARRAY_BYTES = HISTORY_ARRAY_SIZE.maximum
 ARRAY_HINT = "write one JSON object per line"
 COMMENT_PREFIXES = (b"#", b"//")
+OPERATION_NAMES = frozenset(
+    (
+        "create",
+        "set",
+        "delete",
+        "get",
+        "exists",
+        "children",
+        "multi",
+        "sync",
+        "connect",
+        "close",
+        "state",
+        "say",
+        "unsay",
+    )
+)
 ARRAY_START_PATTERN = re.compile(rb"\[\s*\{")
 
 
@@ -178,6 +195,9 @@ def read_client_history(
 
 def _build_event(track: Track, entry: _HistoryEntry, at: str) -> Operation | SessionState | Claim:
     """Convert a history entry to an event. Raises `ValueError` if a required field is missing."""
+    # A harness may write the constants of an enum. The rules would take these for unknown operations.
+    if (name := entry.op.strip().lower()) in OPERATION_NAMES:
+        entry.op = name
     if entry.op == "state":
         if entry.state is None:
             raise ValueError("op 'state' requires the field 'state'")

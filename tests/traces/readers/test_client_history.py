@@ -66,3 +66,9 @@ def test_arbitrary_bytes_raise_only_unreadable_error(noise: bytes, offset: int) 
     for line in (noise, LINES[2][:offset] + noise + LINES[2][offset + len(noise) :]):
         with suppress(UnreadableError):
             list(read_client_history([line], "x"))
+
+
+@pytest.mark.parametrize(("written", "read"), [("SET", "set"), (" Create ", "create"), ("getACL", "getACL")])
+def test_case_of_a_known_operation_does_not_matter(written, read):
+    (event,) = read_client_history([b'{"client": "a", "op": "%b"}' % written.encode()], "history.jsonl")
+    assert event.op == read
