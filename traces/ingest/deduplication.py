@@ -8,11 +8,13 @@ come from another period, when other software ran in the same folder, so that se
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from zabcheck.traces import jsonl
-from zabcheck.traces.event import Missing
-from zabcheck.traces.track import is_log_track
+from zabcheck.traces.event import Missing, Record, Snapshot
+from zabcheck.traces.readers.disks.data_dir import read_data_dir
+from zabcheck.traces.track import Track, is_disk_track, is_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -31,7 +33,7 @@ class SourceSelection:
     # (event file, track) pairs that duplicate another file.
     skipped: set[tuple[str, str]] = field(default_factory=set)
     notes: list[str] = field(default_factory=list)
-    # One message for each skipped disk, which may be later than the event file.
+    # One message for each skipped disk that differs from the event file, and so may be from another time.
     read_errors: list[str] = field(default_factory=list)
     # One event for each skipped server log.
     gaps: list[Missing] = field(default_factory=list)
@@ -67,18 +69,15 @@ class SourceSelection:
                 if (source.name, track) in self.skipped and track != "recording":
                     self.report_skipped([source.name], track, server)
 
-    def report_skipped(
-        self, names: Iterable[str], track: str, server: int | None = None, *, is_raw_disk: bool = False
-    ) -> None:
-        """Report that these files were skipped for ``track``: as a gap, as a read error or as a note."""
+    def report_skipped(self, names: Iterable[str], track: str, server: int | None = None) -> None:
+        """Report that these files were skipped for ``track``: as a gap for a server log, otherwise as a note."""
         reason = (
             f"track {track} was read from {self.track_sources[track]}, "
             f"so the same track in {', '.join(names)} was ignored"
         )
-        if is_raw_disk:
-            hint = "remove the event file to compare the data trees, and to check the next start"
-            self.read_errors.append(f"{reason}; {hint}")
-        elif server is not None and is_log_track(track):
+        if is_disk_track(track):
+            reason += "; remove the event file to compare the data trees, and to check the next start"
+        if server is not None and is_log_track(track):
             seq = sum(gap.server == server for gap in self.gaps)
             self.gaps.append(Missing(track=f"s{server}/left/log", seq=seq, server=server, what=reason))
         else:
@@ -97,10 +96,22 @@ def select_sources(files: DiscoveredFiles) -> SourceSelection:
             (s.name for sources in rotation_groups.values() for s in sources), f"s{sid}/log", sid
         )
     for sid in [sid for sid in files.disks if f"s{sid}/disk" in selection.track_sources]:
-        selection.report_skipped(sorted(files.disks.pop(sid)), f"s{sid}/disk", is_raw_disk=True)
+        folders, disk = files.disks.pop(sid), Track(f"s{sid}/disk", sid)
+        selection.report_skipped(sorted(folders), disk.name)
+        found = chain.from_iterable(read_data_dir(each, disk) for each in folders.values())
+        stored = (each for each in selection.read_events(files.event_files) if each.server == sid)
+        if _list_saved_zxids(found) != _list_saved_zxids(stored):
+            selection.read_errors.append(
+                f"{selection.track_sources[disk.name]} has other transactions or snapshots of server {sid} than "
+                f"{', '.join(sorted(folders))}; validate only one of them"
+            )
     for prefix, sources in (("client/", files.histories), ("wire", files.captures)):
         track = next((track for track in selection.track_sources if track.startswith(prefix)), None)
         if sources and track is not None:
             selection.report_skipped((s.name for s in sources), track)
             sources.clear()
     return selection
+
+
+def _list_saved_zxids(events: Iterable[Base]) -> set[tuple[type[Base], int]]:
+    return {(type(each), each.zxid) for each in events if isinstance(each, Record | Snapshot)}
