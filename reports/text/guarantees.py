@@ -12,7 +12,12 @@ from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.traces.results.guarantees import ArchiveComparison, LeaderChange, MissingEvidence
+    from zabcheck.traces.results.guarantees import (
+        ArchiveComparison,
+        LeaderChange,
+        MissingEvidence,
+        OverwrittenLogs,
+    )
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
 TEXT_BY_REASON = {
@@ -110,6 +115,16 @@ def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
             for name in GUARANTEES
         )
         yield str(change.epoch), "" if change.leader is None else str(change.leader), change.time, *verdicts
+
+
+def describe_overwritten_logs(logs: OverwrittenLogs) -> str:
+    """Say what the overwritten logs hide, and how to keep the next ones."""
+    subject = "the logs of {} begin" if logs.servers[1:] else "the log of {} begins"
+    loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
+    return (
+        f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there; keep the INFO "
+        "log across restarts with a RollingFileAppender (docs/guides/diagnose.md#keep-the-logs)"
+    )
 
 
 def describe_archive(archive: ArchiveComparison) -> str:

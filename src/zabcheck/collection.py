@@ -235,6 +235,12 @@ class Collection:
             hosts |= member.read_server_hosts()
         return {sid: hosts[sid] for sid in sorted(hosts.keys() - {member.sid for member in self.members})}
 
+    def list_text_files(self) -> list[Path]:
+        """Return the collected logs, configurations and probes, without the data directories."""
+        folders = filter(None, (member.files for member in self.members))
+        paths = (path for folder in folders for path in sorted(folder.iterdir()))
+        return [path for path in paths if path.is_file() and path.name != "myid"]
+
     def list_gaps(self) -> list[str]:
         """Return the reasons why the archive is incomplete."""
         gaps = [

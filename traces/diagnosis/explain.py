@@ -25,6 +25,7 @@ from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_ca
 from zabcheck.traces.diagnosis.shrink import shrink_findings
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.history.probes import ROLE_BY_MODE
+from zabcheck.traces.incidents.overwritten_logs import find_overwritten_logs
 from zabcheck.traces.results.incident import EvidenceSource
 from zabcheck.traces.results.restart import DoubtKind
 
@@ -71,6 +72,11 @@ def explain(
         outcome,
         warnings=recording.warnings,
         unmodeled_settings=tuple(recording.list_unmodeled_settings(validator.final_histories)),
+        overwritten_logs=find_overwritten_logs(
+            [view.validator.final_histories for view in views],
+            validator.members.voters,
+            outcome.leader_changes or (),
+        ),
     )
     has_read_disks = may_read and not is_live
     unfinished = "the data directories were not read in full"

@@ -67,6 +67,7 @@ class DiskState(Struct, frozen=True):
     last_zxid: int = 0
     epoch: int = 0  # the highest that the server was in
     persisted_epoch: int = 0  # as proved by own votes, activations, UPTODATE and first proposals
+    first_loaded_zxid: int | None = None  # of the first database that the log shows being loaded
     synced_zxid: int = 0  # a restart must reach this
     received_zxid: int = 0  # of the last SNAP that it stored
     rewritten_zxid: int = 0  # of the snapshot that it may still be writing as a new leader
@@ -241,7 +242,8 @@ def _load(disk: DiskState, zxid: int) -> DiskState:
             disk = _replace_disk(disk, zxid, get_epoch(zxid))
         elif old.opened and zxid < old.opened.zxid:
             disk = _replace_disk(disk, zxid, get_epoch(zxid), is_evident=False)
-    return replace(disk, synced_zxid=zxid, opened=None, may_have_more=False)
+    first = zxid if disk.first_loaded_zxid is None else disk.first_loaded_zxid
+    return replace(disk, first_loaded_zxid=first, synced_zxid=zxid, opened=None, may_have_more=False)
 
 
 def _check_vote(disk: DiskState, vote: Notified) -> DiskState:

@@ -75,6 +75,15 @@ class LeaderChange:
 
 
 @dataclass(frozen=True)
+class OverwrittenLogs:
+    """The voters whose logs were overwritten at a start, and so lack the time before an undecided leader change."""
+
+    servers: tuple[int, ...]
+    since: str
+    """the time at which the last of them began to serve; empty if the logs have no times"""
+
+
+@dataclass(frozen=True)
 class ArchiveComparison:
     """The fate of the commits in an earlier archive of the ensemble."""
 

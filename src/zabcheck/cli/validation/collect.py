@@ -8,7 +8,7 @@ import shlex
 import shutil
 import sys
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from zabcheck.collection import Collection, Transport
     from zabcheck.reports.tty.summary import Summary
+    from zabcheck.traces.results.guarantees import OverwrittenLogs
 
 DESCRIPTION = """\
 Collect the configuration, logs, data directories and a `srvr` probe from the members of an ensemble,
@@ -40,6 +41,9 @@ examples:
 EPILOG = """\
 Exit codes: 0 everything was collected (even if servers are down), 2 usage error or nothing was collected,
             3 the archive is incomplete, or the command was interrupted and wrote none"""
+
+# The limit of each validation that looks for overwritten logs.
+VALIDATION_SECONDS = 10
 
 HINTS = {
     "ssh": "check that `ssh HOST true` works without a prompt",
@@ -97,7 +101,8 @@ def run(arguments: Sequence[str]) -> int:
             with open_replacement(Path(output)) as stream:
                 collection.write_archive(stream)
                 _require_new(output)
-            summary = _summarize(collection, output)
+            show("checking the logs")
+            summary = _summarize(collection, output, _find_overwritten_logs(collection, output))
     except OSError as error:
         hint = "the files are first copied to the temporary directory; set TMPDIR to use another"
         raise UsageError(f"cannot write '{output}': {error.strerror or error}", hint=hint) from error
@@ -145,15 +150,33 @@ def _show_progress(collection: Collection, *, quiet: bool) -> Iterator[Callable[
         redraw_status_line("")
 
 
-def _summarize(collection: Collection, output: str) -> Summary:
+def _find_overwritten_logs(collection: Collection, archive: str) -> OverwrittenLogs | None:
+    """Return what `validate` finds in the archive or, if that takes too long, in its text files.
+
+    The archive is already written, so neither unusable files nor an interrupt may fail the command.
+    """
+    from zabcheck import Limits, validate
+
+    with suppress(UsageError, OSError, KeyboardInterrupt):
+        for paths in ([Path(archive).absolute()], collection.list_text_files()):
+            outcome = validate(paths, limits=Limits(seconds=VALIDATION_SECONDS))
+            if outcome.leader_changes is not None:
+                return outcome.overwritten_logs
+    return None
+
+
+def _summarize(collection: Collection, output: str, overwritten: OverwrittenLogs | None) -> Summary:
     """Return one line for each member, and a warning for everything that is missing."""
+    from zabcheck.reports.text.guarantees import describe_overwritten_logs
     from zabcheck.reports.text.humanize import format_bytes, format_count
     from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
     from zabcheck.reports.tty.summary import Field, Summary
 
     collected = [member for member in collection.members if member.files]
     missing = collection.find_missing_servers()
-    details, warnings = [], collection.list_gaps()
+    details, gaps = [], collection.list_gaps()
+    # Overwritten logs leave the collection complete: it has all that the servers have.
+    warnings = [*gaps, describe_overwritten_logs(overwritten)] if overwritten else gaps
     for member in sorted(collected, key=lambda member: member.sid or 0):
         probe = member.read_probe()
         facts = filter(None, (member.name, member.config_path, probe and f"srvr: {sanitize_name(probe)}"))
@@ -167,7 +190,7 @@ def _summarize(collection: Collection, output: str) -> Summary:
     size = format_bytes(Path(output).stat().st_size)
     argument = f"./{output}" if output.startswith("-") else output
     return Summary(
-        "incomplete" if warnings else "collected",
+        "incomplete" if gaps else "collected",
         sanitize_line(f"{len(collected)} of {format_count(total, 'member')} in {output} ({size})"),
         details=tuple(details),
         caveats=tuple(Field("Warning", sanitize_line(warning)) for warning in warnings),
