@@ -84,6 +84,9 @@ class Symptom:
             )
 
 
+# The log reader appends this to an unknown error of a file operation.
+DISK_ERROR = "probably a disk error"
+
 # Most severe first, which is the order in reports. The keys are stored in event files and results: never rename one.
 SYMPTOMS = {
     "disk full": Symptom("disk-full error", Impact.FAILED_WRITE,
@@ -93,7 +96,7 @@ SYMPTOMS = {
         explanation=None, advice="CHECK_FILE_ACCESS",
         exceptions=("Read-only file system", "(Permission denied)", "AccessDeniedException", "Input/output error",
             "Unable to create data directory", "Unable to create snap directory",
-            "Cannot write to data directory", "Cannot write to snap directory")),
+            "Cannot write to data directory", "Cannot write to snap directory", DISK_ERROR)),
     "out of memory": Symptom("out-of-memory error", Impact.FATAL,
         explanation=None, advice="ADD_MEMORY", cause="OUT_OF_MEMORY",
         exceptions=("OutOfMemoryError", "OutOfDirectMemoryError")),

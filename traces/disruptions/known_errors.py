@@ -13,7 +13,7 @@ from zabcheck.traces.history.load_failures import DAMAGED_DATA_PATTERN, PATTERN_
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.disruption import CauseKind
 from zabcheck.traces.results.incident import ErrorCause
-from zabcheck.traces.symptoms import SYMPTOMS
+from zabcheck.traces.symptoms import DISK_ERROR, SYMPTOMS
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -62,11 +62,12 @@ REMEDIES = (
     Remedy("^id", AdviceKind.ASSIGN_UNIQUE_IDS, kind=CauseKind.DUPLICATE_ID),
     Remedy(r"^listen.*Unresolved address.*(?<! None)$", AdviceKind.FIX_NAME_RESOLUTION, kind=CauseKind.UNRESOLVED_HOST),
     Remedy("^(?:listen|warn).*Unresolved address", AdviceKind.FIX_LISTEN_ADDRESS, kind=CauseKind.UNRESOLVED_HOST),
-    Remedy("^listen.*already in use|^(?:listen|start|join|stop).*(?:assign requested address|Address not available)",
+    Remedy("^listen.*(?:already|Port) in use|^(?:listen|start|join|stop).*(?:assign requested address|Address not available)",
         AdviceKind.FIX_LISTEN_ADDRESS, ("listen", ErrorCause.UNSPECIFIED), CauseKind.BIND_ERROR),
     Remedy("not in the peer list", AdviceKind.ADD_TO_PEER_LIST, kind=CauseKind.CONFIGURATION_ERROR),
     Remedy("Invalid server id", AdviceKind.COMPARE_SERVER_LISTS, kind=CauseKind.CONFIGURATION_ERROR),
     _define_remedy("disk full", "[Nn]o space le|Disk quota exceeded"),
+    Remedy(DISK_ERROR, AdviceKind.CHECK_DISK),
     Remedy("Too many open files|File too large|unable to create (?:new )?native thread", AdviceKind.CHECK_LIMITS),
     _define_remedy("out of memory", "OutOfMemory|heap space|buffer memory|GC overhead limit"),
     Remedy(DAMAGED_DATA_PATTERN, AdviceKind.BACK_UP_BEFORE_REPAIR, kind=CauseKind.DAMAGED_DATA),
@@ -101,9 +102,9 @@ REMEDIES = (
         "|Name does not resolve)", AdviceKind.FIX_NAME_RESOLUTION, ("reach", ErrorCause.UNKNOWN_HOST),
         CauseKind.UNRESOLVED_HOST),
     Remedy(r"^reach.* 0\.0\.0\.0:", AdviceKind.REPLACE_WILDCARD_ADDRESS, kind=CauseKind.CONFIGURATION_ERROR),
-    Remedy("^reach Connection refused", AdviceKind.START_PEER, kind=CauseKind.SERVER_STOPPED),
+    Remedy("^reach .*Connection refused", AdviceKind.START_PEER, kind=CauseKind.SERVER_STOPPED),
     Remedy("^reach (?:[Cc]onnect(?:ion)?|Operation) timed out", AdviceKind.CHECK_NETWORK, kind=CauseKind.BLOCKED_PORT),
-    Remedy("^reach (?:No route to host|(?:Network|Host) is unreachable)", AdviceKind.CHECK_NETWORK,
+    Remedy("^reach .*(?:No route to host|(?:Network|Host) is unreachable)", AdviceKind.CHECK_NETWORK,
         kind=CauseKind.PARTITION),
     # The peer accepted the connection, and did not complete the handshake.
     Remedy("^reach Read timed out", AdviceKind.CHECK_PAUSES, kind=CauseKind.UNRESPONSIVE_SERVER),
