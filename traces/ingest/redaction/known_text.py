@@ -13,6 +13,7 @@ from zabcheck import input_limits
 from zabcheck.formats.config.server_line import SERVER_SYNTAX
 from zabcheck.input_limits import InputLimit
 from zabcheck.traces.ingest.redaction.phrases import parse_phrase
+from zabcheck.traces.readers.logs.os_errors import EXPLANATION_BY_PATTERN
 from zabcheck.traces.results.incident import LOST_CONNECTION_PATTERN
 
 RATE_LOGGER_PREFIXES = ("", "Message:", "Message: ", "[{n} times] ", "[{n} times] Message: ")
@@ -309,6 +310,7 @@ KEYWORDS = {
         (r"No snapshot found(?:, but there are log entries)?|CRC check failed|is older than the last zxid", r"\g<0>"),
         (r"timed out", r"\g<0>"),
         (r"rolled over", r"\g<0>"),
+        ("|".join(map(re.escape, EXPLANATION_BY_PATTERN.values())), r"\g<0>"),
         (r"(?:Exception|Error) at \w", "Exception at a method"),
         (r"not in the peer list", r"\g<0>"),
         (r"[Nn]o space left|Disk quota exceeded", r"\g<0>"),
