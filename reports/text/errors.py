@@ -6,6 +6,7 @@ from itertools import permutations
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
+from zabcheck.reports.text.sanitize import quote_spaces
 from zabcheck.reports.text.servers import name_server, name_servers
 from zabcheck.traces.results.incident import ErrorCause
 
@@ -48,7 +49,7 @@ def describe_errors(
             error
         )
     return [
-        f"{_describe_failure(group, incident, is_past=is_past)}: {group[0].reason}"
+        f"{_describe_failure(group, incident, is_past=is_past)}: {quote_spaces(group[0].reason)}"
         + _describe_times(group, incident, group[0].first if is_past else incident.since)
         for group in groups.values()
     ]
@@ -68,7 +69,7 @@ def _describe_failure(group: Sequence[ReportedError], incident: Incident, *, is_
     if example.cause is ErrorCause.SILENT_EXIT:
         return write(sids, "stopped and restarted")
     if example.about not in PHRASES_BY_CONNECTION_ERROR:
-        addresses = join_with_and(sorted({error.address for error in group if error.address}))
+        addresses = join_with_and(sorted({quote_spaces(error.address) for error in group if error.address}))
         return write(
             sids, PREDICATE_BY_ERROR[example.about, example.as_leader] + f" at {addresses}" * bool(addresses)
         )
@@ -81,7 +82,7 @@ def _describe_failure(group: Sequence[ReportedError], incident: Incident, *, is_
     for sid in sids:
         own = [error for error in group if error.server == sid]
         peers = sorted({error.to for error in own if error.to is not None})
-        addresses = join_with_and(sorted({error.address for error in own if error.address}))
+        addresses = join_with_and(sorted({quote_spaces(error.address) for error in own if error.address}))
         subjects_by_object.setdefault(
             name_servers(peers, None) if peers else addresses or unknown, []
         ).append(sid)

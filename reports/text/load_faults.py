@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import join_with_and
-from zabcheck.reports.text.sanitize import sanitize_name
+from zabcheck.reports.text.sanitize import quote_spaces, sanitize_name
 from zabcheck.traces.results.recovery import format_releases
 
 if TYPE_CHECKING:
@@ -22,7 +22,9 @@ def format_paths(paths: Sequence[str], count: int = 0) -> str:
     count = max(count, len(paths))
     more = [f"{count - MAX_PATHS:,} more"] * (count > MAX_PATHS)
     # Reports set text between backticks as code.
-    return join_with_and([*(sanitize_name(path).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more])
+    return join_with_and(
+        [*(quote_spaces(sanitize_name(path)).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more]
+    )
 
 
 def describe_faults(faults: LoadFaults) -> str:

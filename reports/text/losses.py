@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, format_time_clause, join_with_and
-from zabcheck.reports.text.sanitize import sanitize_name
+from zabcheck.reports.text.sanitize import quote_spaces, sanitize_name
 from zabcheck.reports.text.servers import name_server, name_servers
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.losses import list_lost_writes, list_unproven_losses
@@ -30,7 +30,10 @@ def list_lost_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     if (count := sum(last - first + 1 for first, last in ranges)) > max(len(writes), 1):
         yield "Lost", f"{format_count(count, 'committed transaction')}, {_format_ranges(ranges)}"
     for write in writes:
-        request, time = " ".join(filter(None, (write.op, write.path))), format_log_time(write.wall)
+        request, time = (
+            " ".join(filter(None, (write.op, quote_spaces(write.path or "")))),
+            format_log_time(write.wall),
+        )
         yield "Write", f"{request}, zxid {write.zxid}{f', acknowledged {time} UTC' * bool(time)}"
     yield from (("Lost", _describe_loss(loss, outcome.incident)) for loss in losses if not loss.is_violation)
     if not losses and (unproven := next(list_unproven_losses(outcome.findings), None)):
@@ -40,7 +43,7 @@ def list_lost_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
     paths = [*dict.fromkeys(path for loss in losses for path in loss.paths or found.get(loss, ()))]
     if {*paths} - {write.path for write in writes}:
         listed = [
-            *map(sanitize_name, paths[:MAX_LISTED_PATHS]),
+            *(quote_spaces(sanitize_name(path)) for path in paths[:MAX_LISTED_PATHS]),
             *["other znodes"] * (len(paths) > MAX_LISTED_PATHS),
         ]
         yield "Changed", join_with_and(listed)

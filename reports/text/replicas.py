@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.reports.text.sanitize import sanitize_line
+from zabcheck.reports.text.sanitize import quote_spaces, sanitize_line
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.server_reports import ServerMode
 
@@ -161,7 +161,7 @@ def _describe_difference(difference: PathDifference) -> str:
     if difference.fields:
         groups = " versus ".join(map(format_servers, reversed(difference.groups)))
         parts.append(f"different {join_with_and(difference.fields)} on {groups}")
-    return f"{sanitize_line(difference.path)}: {'; '.join(parts)}"
+    return f"{quote_spaces(sanitize_line(difference.path))}: {'; '.join(parts)}"
 
 
 def _describe_mismatch(mismatch: DigestMismatch) -> str:

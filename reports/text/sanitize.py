@@ -7,12 +7,16 @@ renderers of those formats.
 
 from __future__ import annotations
 
+import re
 import unicodedata
 
 # In characters. JSON reports are not truncated.
 MAX_LINE_LENGTH = 2_000
 MAX_NAME_LENGTH = 200
 MAX_TEXT_LENGTH = 20_000
+
+_UNUSUAL_SPACE_PATTERN = re.compile(r"[^\S \x00-\x1f]")  # such as a no-break space; controls have pictures
+_HIDDEN_SPACE_PATTERN = re.compile(rf"\A | \Z|  |{_UNUSUAL_SPACE_PATTERN.pattern}")
 
 
 class _ReplacementTable(dict[int, int]):
@@ -37,6 +41,14 @@ _REPLACEMENTS = _ReplacementTable()
 def replace_controls(text: str) -> str:
     """Replace each control character, including newlines, with a visible character."""
     return text if text.isascii() and text.isprintable() else text.translate(_REPLACEMENTS)
+
+
+def quote_spaces(text: str) -> str:
+    """Put text in quotation marks if a reader would miss some of its spaces, and escape the unusual ones."""
+    if not _HIDDEN_SPACE_PATTERN.search(text):
+        return text
+    escaped = _UNUSUAL_SPACE_PATTERN.sub(lambda space: f"\\u{ord(space[0]):04x}", text)
+    return f'"{escaped}"'
 
 
 def sanitize_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
+from zabcheck.reports.text.sanitize import quote_spaces
 from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.results.disruption import CauseKind, DisruptionScope
 from zabcheck.traces.results.incident import format_log_time
@@ -281,7 +282,7 @@ def _describe_symptom(group: Sequence[SymptomSummary], *, verbose: bool = False)
 
 def explain_symptom(total: SymptomSummary) -> str:
     """Return the meaning of a symptom, or else quote its cause."""
-    return SYMPTOMS[total.symptom].explanation or total.text or "various causes"
+    return SYMPTOMS[total.symptom].explanation or quote_spaces(total.text) or "various causes"
 
 
 # Shared formatting

@@ -37,7 +37,11 @@ PIPE_WIDTH = 100  # used when there is no terminal and COLUMNS is not set
 MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose text
 
 # Spans that users copy: a command in backticks, and an option with its value.
-UNBREAKABLE = re.compile(r"`[^`]{1,500}`|--[a-z-]+ \w\S*")
+# Also the spaces that `quote_spaces` shows, which a line break would hide.
+UNBREAKABLE = re.compile(
+    r"`[^`]{1,500}`|--[a-z-]+ \w\S*"
+    r'|(?<!\S)" {1,80}| {1,80}"(?![^\s;,:)])| {2,80}(?=[^"]{1,500}"(?![^\s;,:)]))'
+)
 
 
 class PlainConsole(Console):
