@@ -23,6 +23,7 @@ from zabcheck.traces.diagnosis.repair import find_safe_repair
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.disruptions.bug_signs import list_bug_signs
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.incidents.overwritten_logs import find_overwritten_logs
@@ -100,6 +101,8 @@ def explain(
             validator.inventory,
             {sid: disk.last_zxid for sid, disk in validator.final_disks.items()},
         )
+        signs = list_bug_signs(outcome, validator.final_histories, validator.members, validator.bugs)
+        outcome = replace(outcome, bug_signs=tuple(signs))
         if not may_read:
             return outcome
         if not is_live:

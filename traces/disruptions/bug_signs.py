@@ -1,0 +1,70 @@
+"""Recognizes the signs of catalogued bugs in the errors that servers log."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.event import Activated, Base
+from zabcheck.traces.results.incident import BugSign
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from zabcheck.traces.history.server import ServerHistory
+    from zabcheck.traces.membership.members import RecordedEnsemble
+    from zabcheck.traces.results.incident import ReportedError
+    from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.rules.known_bugs import KnownBugs
+
+STRANDED_SERVER_BUG = "epoch-strands-server"
+REMOVED_LEADER_BUG = "reconfig-leader-removed"
+# The error in each `Bug.sign`. It is searched in "ABOUT SERVER_MESSAGE", from the fields of a `ReportedError`.
+PATTERN_BY_BUG = {
+    "ZOOKEEPER-4394": r'NullPointerException at Learner\.syncWithLeader|"pif" is null',
+    "ZOOKEEPER-4409": r"NullPointerException at SendAckRequestProcessor\.",
+    "ZOOKEEPER-3769": r"Exception at FastLeaderElection\$Messenger\$WorkerReceiver\.",
+    "ZOOKEEPER-2307": "is less than the current epoch",
+    "stale-handler-lowers-epoch": "is less than the current epoch",
+    "ZOOKEEPER-1653": "is older than the last zxid",
+    "ZOOKEEPER-2354": "is older than the last zxid",
+    "ZOOKEEPER-2332": "^start EOFException",
+    "ZOOKEEPER-4846": "Failed to fetch acls",
+    "replay-fails-on-acl": "Failed to fetch acls",
+    "replay-breaks-acl": "ACL not available",
+    "reconfig-activated-early": "has a later activated configuration",
+    REMOVED_LEADER_BUG: "not in the peer list",
+    STRANDED_SERVER_BUG: "is less than accepted epoch",
+}
+
+
+def list_bug_signs(
+    outcome: Outcome, histories: Mapping[int, ServerHistory], members: RecordedEnsemble, bugs: KnownBugs
+) -> Iterator[BugSign]:
+    """Yield the first error with the sign of each bug, if its server may have run a release with that bug."""
+    if (incident := outcome.incident) is None:
+        return
+
+    def has_other_explanation(bug: str, error: ReportedError) -> bool:
+        if bug == STRANDED_SERVER_BUG:  # the others may have lost their disks
+            is_harmed = outcome.has_lost or outcome.has_possible_loss or bool(incident.replaced)
+            return incident.leader is None or is_harmed
+        if bug == REMOVED_LEADER_BUG:  # a wrong myid has the same message
+            has_led = error.server in histories and histories[error.server].find(Activated)
+            return not (has_led and members.config_history)
+        return False
+
+    def is_sign(bug: str, error: ReportedError) -> bool:
+        return bool(
+            re.search(PATTERN_BY_BUG[bug], f"{error.about} {error.server_message}")
+            and not has_other_explanation(bug, error)
+            and bugs.choose(bug, error.server, events=[Base(track="", seq=0, wall=error.start)])
+        )
+
+    errors = [*(error for each in incident.disruptions for error in each.errors), *incident.other_errors]
+    errors.sort(key=lambda error: error.start)
+    bugs_by_error: dict[ReportedError, list[str]] = {}
+    for bug in PATTERN_BY_BUG:
+        if first := next((error for error in errors if is_sign(bug, error)), None):
+            bugs_by_error.setdefault(first, []).append(bug)
+    yield from (BugSign(error, tuple(names)) for error, names in bugs_by_error.items())
