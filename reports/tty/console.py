@@ -40,7 +40,7 @@ MIN_WIDTH = 20  # used even on narrower terminals, where wrapping would lose tex
 # Also the spaces that `quote_spaces` shows, which a line break would hide.
 UNBREAKABLE = re.compile(
     r"`[^`]{1,500}`|--[a-z-]+ \w\S*"
-    r'|(?<!\S)" {1,80}| {1,80}"(?![^\s;,:)])| {2,80}(?=[^"]{1,500}"(?![^\s;,:)]))'
+    r'|(?<=\s") {1,80}| {1,80}(?="(?![^\s;,:)]))| {2,80}(?=[^"]{1,500}"(?![^\s;,:)]))'
 )
 
 

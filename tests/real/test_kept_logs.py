@@ -98,7 +98,9 @@ def test_documented_setup_decides_a_failover_and_shows_a_restore(
     ssh_config,  # noqa: F811 - the imported fixture
     tmp_path,
     capsys,
+    monkeypatch,
 ):
+    monkeypatch.setattr("zabcheck.cli.validation.collect.VALIDATION_SECONDS", None)
     ensemble = ScriptedEnsemble(tmp_path / "servers", require_build(release), logging_file)
 
     def collect(name):

@@ -62,7 +62,8 @@ REMEDIES = (
     Remedy("^id", AdviceKind.ASSIGN_UNIQUE_IDS, kind=CauseKind.DUPLICATE_ID),
     Remedy(r"^listen.*Unresolved address.*(?<! None)$", AdviceKind.FIX_NAME_RESOLUTION, kind=CauseKind.UNRESOLVED_HOST),
     Remedy("^(?:listen|warn).*Unresolved address", AdviceKind.FIX_LISTEN_ADDRESS, kind=CauseKind.UNRESOLVED_HOST),
-    Remedy("^listen.*(?:already|Port) in use|^(?:listen|start|join|stop).*(?:assign requested address|Address not available)",
+    Remedy("^listen.*(?:already|Port) in use"
+        "|^(?:listen|start|join|stop).*(?:assign requested address|Address not available)",
         AdviceKind.FIX_LISTEN_ADDRESS, ("listen", ErrorCause.UNSPECIFIED), CauseKind.BIND_ERROR),
     Remedy("not in the peer list", AdviceKind.ADD_TO_PEER_LIST, kind=CauseKind.CONFIGURATION_ERROR),
     Remedy("Invalid server id", AdviceKind.COMPARE_SERVER_LISTS, kind=CauseKind.CONFIGURATION_ERROR),

@@ -16,8 +16,10 @@ import pytest
 from tests.docs.test_collection_script import DATA_FILES, TOOLS, create_server
 from tests.errors import is_one_error
 from tests.traces import outages
+from tests.traces.incidents.test_overwritten_logs import restart_all
 from tests.waiting import TIMEOUT, wait_until
-from zabcheck import __version__
+from zabcheck import Limits, __version__, api
+from zabcheck.cli.validation import collect
 from zabcheck.collection import Member
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -530,3 +532,24 @@ def test_the_marker_lists_the_disks_that_were_read(zabcheck, hosts):
     (hosts / "zk3/stopped").touch()
     assert zabcheck("collect", "--kubectl", *MEMBERS, *OPTIONS).status == 3
     assert json.loads(read_archive()[MARKER])["read_disks"] == [1, 2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("overwritten", [(1, 2, 3), ()], ids=["overwritten", "appended"])
+def test_warns_of_overwritten_logs_and_still_succeeds(zabcheck, hosts, monkeypatch, overwritten):
+    monkeypatch.setattr(collect, "VALIDATION_SECONDS", TIMEOUT)
+    for sid, log in restart_all(*overwritten).logs.items():
+        (hosts / f"zk{sid}/logs/zookeeper.log").write_text("".join(log.lines))
+    outcome = zabcheck("collect", "--docker", *MEMBERS, *OPTIONS)
+    assert (outcome.status, outcome.out.split(":")[0]) == (0, "collected")
+    assert ("#keep-the-logs" in outcome.out) == bool(overwritten)
+
+
+@pytest.mark.slow
+def test_warns_from_the_logs_alone_if_the_disks_take_too_long(zabcheck, hosts, monkeypatch):
+    limits = iter([Limits(seconds=1e-9), Limits()])
+    monkeypatch.setattr("zabcheck.validate", lambda paths, **_: api.validate(paths, limits=next(limits)))
+    for sid, log in restart_all(1, 2, 3).logs.items():
+        (hosts / f"zk{sid}/logs/zookeeper.log").write_text("".join(log.lines))
+    assert "#keep-the-logs" in zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).out
+    assert next(limits, None) is None
