@@ -9,7 +9,6 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import Started
 from zabcheck.traces.history.server import State
 from zabcheck.traces.results.guarantees import OverwrittenLogs
@@ -31,9 +30,7 @@ def find_overwritten_logs(
     ``views`` has the histories of each view, since a server may also append to a second log.
     """
     undecided = [
-        change.epoch
-        for change in changes
-        if any(each.verdict == "undecided" for each in change.verdicts.values())
+        change for change in changes if any(each.verdict == "undecided" for each in change.verdicts.values())
     ]
     times: dict[int, float | None] = {}
     for sid in sorted(voters):
@@ -42,8 +39,7 @@ def find_overwritten_logs(
             continue
         history = histories[0]
         first = _find_first_service(history)
-        joined_epoch = first.epoch or get_epoch(history.disk.first_loaded_zxid or 0) + 1
-        if min(undecided) <= joined_epoch:
+        if any(_precedes(change, first) for change in undecided):
             times[sid] = history.to_reference_time(first.time)
     if not times:
         return None
@@ -69,3 +65,8 @@ def _is_overwritten(history: ServerHistory) -> bool:
 def _find_first_service(history: ServerHistory) -> Period:
     """Return the first period in which the server served, or else that of its start."""
     return next((period for period in history.periods if period.state is State.SERVING), history.periods[1])
+
+
+def _precedes(change: LeaderChange, period: Period) -> bool:
+    """Compare the epochs, or the times if the log lacks the period's epoch. A change that no log shows has no time."""
+    return change.epoch <= period.epoch if period.epoch else change.time <= format_log_time(period.time)
