@@ -128,6 +128,13 @@ def test_trailing_space_of_an_error_is_quoted(save, tmp_path):
     assert ': "Unrecognised peertype: observer "' in "".join(describe_outcome(outcome))
 
 
+@pytest.mark.parametrize("address", ["zk2 /<unresolved>:3888", "zk2 :3888"])
+def test_space_after_a_host_is_quoted(address, tmp_path):
+    line = f"Cannot open channel to 2 at election address {address}"
+    text = format_records([("QuorumCnxManager", line, "java.net.UnknownHostException: zk2 ")])
+    assert 'can resolve "zk2 "' in "".join(describe_outcome(diagnose(tmp_path, text)))
+
+
 def test_padded_lines_read_like_clean_ones(tmp_path):
     clean = format_records([(*CONFIG, format_trace(f"{CONFIG_ERROR}: Unrecognised peertype: x"))])
     padded = diagnose(tmp_path, clean.replace("\n", "   \n"))
