@@ -69,7 +69,7 @@ class LeaderChange:
     is_full_restart: bool
     """whether the logs show that all servers had stopped"""
     omits_proposal: bool
-    """whether the epoch starts without the last transaction of some server's vote"""
+    """whether the epoch starts without a transaction that some server's vote or transaction log shows"""
     verdicts: Mapping[str, ChangeVerdict]
     """by guarantee"""
 

@@ -12,7 +12,7 @@ from itertools import pairwise
 from math import inf
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.event import Operation, Proposed
 from zabcheck.traces.membership.members import UNSET
 from zabcheck.traces.results.guarantees import (
@@ -33,6 +33,7 @@ from zabcheck.traces.rules.witnesses import Witnesses
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.traces.event import Notified, Record
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
@@ -86,9 +87,7 @@ class LeaderChanges(Rule):
         order, epochs = self._order, self.list_epochs()
         histories = {(numbering, each.epoch): each for numbering, each in order.list_initial_histories()}
         violated = self._place_violations(findings, epochs)
-        votes = (vote for vote in self._epoch_rule.list_initial_votes() if get_counter(vote.zxid))
-        omitting = (order.find_histories(vote.zxid, vote).find_omitting(vote.zxid) for vote in votes)
-        with_omission = {history.epoch for history in omitting if history}
+        with_omission = {history.epoch for history in self._list_omitting()}
         for previous, epoch in pairwise(epochs):
             history, activation = histories.get((epoch.numbering, epoch.number)), epoch.activation
             omits_proposal = epoch.number in with_omission
@@ -109,6 +108,16 @@ class LeaderChanges(Rule):
                 omits_proposal=omits_proposal,
                 verdicts=verdicts,
             )
+
+    def _list_omitting(self) -> Iterator[InitialHistory]:
+        """Yield the initial histories that omit the zxid of some vote, or a record on some disk."""
+        disks = self._disk_rule.get_final_histories().values()
+        records = (last for disk in disks for _, last in disk.contiguous_ranges)
+        events: tuple[Notified | Record, ...] = (*self._epoch_rule.list_initial_votes(), *records)
+        for event in events:
+            histories = self._order.find_histories(event.zxid, event)
+            if get_counter(event.zxid) and (history := histories.find_omitting(event.zxid)):
+                yield history
 
     def _is_full_restart(self, previous: Epoch, epoch: Epoch) -> bool:
         """Event files are never overwritten, so an epoch that they lack is on the disks with which a trace begins."""
@@ -161,12 +170,13 @@ class LeaderChanges(Rule):
         self, previous: Epoch, epoch: Epoch, history: InitialHistory | None, *, omits_proposal: bool
     ) -> ChangeVerdict:
         missing = self._find_missing_files(FIRST_GUARANTEE)
-        # Unlike a server's own trace, an INFO log does not show whether an omitted proposal was committed.
         is_traced = previous.number in self._with_proposals or _has_event_file(previous)
-        is_witnessed = history is not None and self._is_witnessed(previous, history)
-        is_bounded = is_traced or (
-            not omits_proposal and (is_witnessed or previous.number in self._with_replies)
+        is_witnessed = history is not None and self._is_witnessed(
+            previous, history, omits_proposal=omits_proposal
         )
+        # An omitted proposal may be the write of a client that has no history.
+        is_bounded_by_replies = previous.number in self._with_replies and not omits_proposal
+        is_bounded = is_traced or is_witnessed or is_bounded_by_replies
         if not is_bounded and (omits_proposal or self._is_full_restart(previous, epoch)):
             missing = missing._replace(epochs=(previous.number,))
         if any(missing):
@@ -183,8 +193,12 @@ class LeaderChanges(Rule):
             return ChangeVerdict("undecided", UncheckedReason.NO_COMPARISON)
         return ChangeVerdict("holds")
 
-    def _is_witnessed(self, previous: Epoch, history: InitialHistory) -> bool:
-        """Return whether a history has the vote of the previous leader, or the votes of a server of every quorum."""
+    def _is_witnessed(self, previous: Epoch, history: InitialHistory, *, omits_proposal: bool) -> bool:
+        """Return whether a history has the bounds of a witness of every quorum; `witnesses` says why that suffices.
+
+        If no log or disk shows an omitted proposal, less evidence suffices. The previous leader's vote then stands for
+        all proposals, and the log of a witness may begin while it serves.
+        """
         order = self._order
 
         def is_included(vote: int | None) -> bool:
@@ -194,14 +208,17 @@ class LeaderChanges(Rule):
                 vote = start.zxid if start and start.zxid < vote else None
             return vote is not None and vote <= history.zxid
 
-        if history.epoch == previous.number + 1 and is_included(
-            self.witnesses.find_leaders_vote(previous.number)
-        ):
+        leaders_vote = None if omits_proposal else self.witnesses.find_leaders_vote(previous.number)
+        if history.epoch == previous.number + 1 and is_included(leaders_vote):
             return self._excludes_other_epochs(previous, history.epoch, history.zxid)
         # A server that has restarted may have got another server list. The previous leader's log shows the old quorum.
-        votes = self.witnesses.find_votes(history.epoch, allows_restart=bool(previous.supporters))
+        bounds = self.witnesses.find_bounds(
+            history.epoch, allows_restart=bool(previous.supporters), needs_synchronization=omits_proposal
+        )
+        # The history may end with a reconfiguration, which changes the quorum for the next proposal.
+        first_omitted = max(history.zxid, make_zxid(previous.number)) + 1
         return self._meets_every_quorum(
-            {sid for sid, vote in votes.items() if is_included(vote)}, previous, history.zxid
+            {sid for sid, bound in bounds.items() if is_included(bound)}, previous, first_omitted
         )
 
     def _excludes_other_epochs(self, previous: Epoch, epoch: int, zxid: int) -> bool:

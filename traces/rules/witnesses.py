@@ -1,19 +1,34 @@
 """Finds the *witnesses* of a leader change: the servers whose logs bound what they had acknowledged before it.
 
-A server that stops serving votes with the last zxid that it has. If it has not restarted since it served, no restore
-can have lowered that zxid. A vote after a restart is no such evidence.
+A commit needs the ACKs of a quorum, and an epoch commits in zxid order. So if every quorum has a witness whose bound is
+in the next initial history, nothing after that history was committed, whoever else has logged it.
+
+A server logs a proposal before it acknowledges it, and leaves each role with a vote for the last zxid in its log. The
+bound is its highest such vote since it entered its last epoch. A vote for another server carries that server's zxid, and
+does not count. An ACK can outlive its record in three ways, and none lowers the bound:
+
+- A TRUNC or SNAP removes the record. The vote that preceded the synchronization still counts.
+- A restart may lose records: unsynced or torn ones, or all that a backup or an empty disk lacks. So a vote after a
+  restart bounds nothing. The process that last served must have voted, and so must each process that a leader has
+  synchronized since. The log must have no gap until the server serves again.
+- The server lost the record in either way, and then served the same epoch again. Its log need not show the loss. But a
+  leader sends a learner all its proposals, committed or not, before UPTODATE, and the learner queues them for its log
+  before it enters the broadcast phase. The vote after such a *complete synchronization* covers every earlier ACK.
+
+Bugs in which a leader commits without the ACKs of a quorum, or a server acknowledges what it never logs, are beyond
+this argument. Only a commit that other evidence shows can reveal them.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import get_epoch, make_zxid
 from zabcheck.traces.event import (
     Activated,
     Alarm,
@@ -22,7 +37,9 @@ from zabcheck.traces.event import (
     Left,
     Missing,
     Notified,
+    PhaseEntered,
     Started,
+    SyncReceived,
     UptodateReceived,
 )
 from zabcheck.traces.history.server import State
@@ -42,8 +59,10 @@ class Service:
 
     epoch: int | None  # ``None`` until a line shows it
     has_elected: bool = False  # whether it took part in the election, and did not find an established leader
+    is_synchronized: bool = False  # whether the log shows that the synchronization was complete
     has_ended: bool = False
     vote: int | None = None  # the zxid with which the same process then voted
+    is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
     has_gap: bool = False  # whether lines may be missing, as at a rotation before a start
     lacks_lines: bool = False  # whether they are known to be
@@ -60,11 +79,14 @@ class Witnesses(Rule):
         )
         self._led: dict[int, Service] = {}  # by epoch, the service of its leader
         self._found_leader: set[int] = set()  # in their current elections
+        self._votes: dict[int, list[int]] = defaultdict(list)  # by server, the zxids in ascending order
 
     def get_handlers(self) -> EventHandlers:
         return {
             Activated: self._on_activated,
             UptodateReceived: self._on_uptodate,
+            SyncReceived: self._on_sync_received,
+            PhaseEntered: self._on_phase_entered,
             FirstProposal: self._on_first_proposal,
             Left: self._on_left,
             ElectionBegan: self._on_election_began,
@@ -84,14 +106,23 @@ class Witnesses(Rule):
     def _on_activated(self, event: Activated) -> None:
         self._found_leader.discard(event.server or 0)
         self._begin(event, int(event.epoch))
-        self._led[int(event.epoch)] = self._get_last(event)
+        service = self._led[int(event.epoch)] = self._get_last(event)
+        service.is_synchronized = True  # a leader is the source of its epoch's proposals
 
     def _on_uptodate(self, event: UptodateReceived) -> None:
         self._begin(event, self.context.histories.get(event.server).current.epoch)
 
+    def _on_sync_received(self, event: SyncReceived) -> None:
+        self._get_last(event).is_rejoining = True
+
+    def _on_phase_entered(self, event: PhaseEntered) -> None:
+        if event.phase == "broadcast" and not (last := self._get_last(event)).has_ended:
+            last.is_synchronized = True
+
     def _on_first_proposal(self, event: FirstProposal) -> None:
         if not (last := self._get_last(event)).has_ended:
             last.epoch = last.epoch or get_epoch(event.zxid)
+            last.is_synchronized = True  # releases before 3.6 do not log their phases
 
     def _on_left(self, event: Left) -> None:
         """Add the service whose beginning the log lacks."""
@@ -105,6 +136,9 @@ class Witnesses(Rule):
         # A vote below a transaction that the server has logged does not describe its disk.
         if not (last.has_ended or is_unset(event.zxid) or event.zxid < history.disk.last_zxid):
             last.vote = int(event.zxid)
+        if not is_unset(event.zxid):
+            insort(self._votes[event.server or 0], int(event.zxid))
+            last.is_rejoining = False
         last.has_ended = True
 
     def _on_notified(self, event: Notified) -> None:
@@ -121,6 +155,8 @@ class Witnesses(Rule):
 
     def _on_started(self, event: Started) -> None:
         last = self._get_last(event)
+        if last.is_rejoining:
+            last.vote = None  # a learner may acknowledge proposals before it logs UPTODATE
         last.has_ended = last.has_restart = True
         last.has_gap |= self.context.histories.get(event.server).may_have_log_gap
 
@@ -148,13 +184,28 @@ class Witnesses(Rule):
                         passages[epoch].append((sid, before, after))
         return passages
 
-    def find_votes(self, epoch: int, *, allows_restart: bool) -> dict[int, int]:
-        """Return the zxid of each witness. With ``allows_restart``, it may have restarted after its vote."""
+    def find_bounds(self, epoch: int, *, allows_restart: bool, needs_synchronization: bool) -> dict[int, int]:
+        """Return the bound of each witness of the change to an epoch.
+
+        Args:
+            epoch: the new epoch.
+            allows_restart: whether a witness may have restarted after its vote.
+            needs_synchronization: whether its log must show a complete synchronization before its last service.
+        """
         return {
-            sid: before.vote
+            sid: max(before.vote, self._find_highest_vote(sid, range(before.epoch or 0, epoch)))
             for sid, before, _ in self._passages[epoch]
-            if before.vote is not None and not before.has_gap and (allows_restart or not before.has_restart)
+            if before.vote is not None
+            and not before.has_gap
+            and (allows_restart or not before.has_restart)
+            and (before.is_synchronized or not needs_synchronization)
         }
+
+    def _find_highest_vote(self, sid: int, epochs: range) -> int:
+        """Return the highest zxid of these epochs with which a server has ever voted, or 0."""
+        votes = self._votes[sid]
+        count = bisect_left(votes, make_zxid(epochs.stop))
+        return votes[count - 1] if count and get_epoch(votes[count - 1]) in epochs else 0
 
     def list_covered(self, epoch: int) -> set[int]:
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
