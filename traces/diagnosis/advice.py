@@ -4,7 +4,8 @@ If data is at risk, the action is a backup: after a loss, a split brain or a div
 only copy. Otherwise it is the smallest safe repair, or the remedy for the most important cause. A pending
 reconfiguration excludes some steps. No step contradicts a probe, or starts a server outside the configuration in force.
 
-With supplied disks and no serving quorum, only a checked plan lets a server start.
+With supplied disks and no serving quorum, only a checked plan lets a server start. `tail_advice` has the steps for a
+stopped server with transactions that the last epoch omits.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_planned_repairs
+from zabcheck.traces.diagnosis.tail_advice import add_tails, keep_holders_stopped, start_undecided
 from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.incident import ConflictKind
@@ -23,6 +25,7 @@ from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, Prob
 if TYPE_CHECKING:
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
     from zabcheck.traces.diagnosis.resync import Reset
+    from zabcheck.traces.results.advice import OmittedTail
     from zabcheck.traces.results.disruption import Disruption
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
@@ -78,6 +81,7 @@ class RecoveryFacts:
     reset: Reset | None = None
     plan: RecoveryPlan | None = None  # possibly withheld
     pending: PendingReconfig | None = None
+    tails: tuple[OmittedTail, ...] = ()
 
     def allows(self, advice: Advice | None) -> bool:
         return advice is not None and (self.pending is None or self.pending.allows(advice))
@@ -93,6 +97,7 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return _follow_plan(plan, remedy)
     if advice is None or not advice.changes_server:
         return advice
+    advice = add_tails(advice, facts.tails)
     if plan and plan.procedure:
         needs_backup = bool(plan.procedure.loss.ranges) or _is_at_risk(outcome)
         return replace(advice, needs_backup=needs_backup, start_order=plan.procedure.start_order)
@@ -100,7 +105,7 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         # No order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
     is_pending = facts.pending is not None and not facts.is_serving
-    return replace(advice, needs_backup=is_pending or _is_at_risk(outcome))
+    return replace(advice, needs_backup=is_pending or bool(advice.tails) or _is_at_risk(outcome))
 
 
 def would_start_server(outcome: Outcome, facts: RecoveryFacts) -> bool:
@@ -123,11 +128,13 @@ def _is_plan_the_action(
 ) -> bool:
     """Return whether the plan replaces a step. A restart remains only if the plan permits it at any time."""
     order = plan.procedure.start_order if plan.procedure else ()
+    if plan.procedure and plan.procedure.loss.ranges and keep_holders_stopped(outcome, facts.tails):
+        return False
     if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
         return True
     if step and step.changes_server:
         return not order or step.server not in (None, *order[0])
-    if _must_back_up_first(outcome):
+    if _must_back_up_first(outcome, facts):
         return False  # `Outcome.plan` has the reasons for a withheld plan
     is_outage = bool(outcome.incident and outcome.incident.is_outage)
     may_drop = facts.has_lost_disk or any(each.dropped for each in plan.restart.orders)
@@ -135,8 +142,8 @@ def _is_plan_the_action(
     return plan.is_urgent or (step is None and (is_outage or is_unsafe))
 
 
-def _must_back_up_first(outcome: Outcome) -> bool:
-    return outcome.status is Status.DIVERGED or _preserve_data(outcome) is not None
+def _must_back_up_first(outcome: Outcome, facts: RecoveryFacts) -> bool:
+    return outcome.status is Status.DIVERGED or _preserve_data(outcome, facts) is not None
 
 
 def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) -> Advice | None:
@@ -155,13 +162,14 @@ def _choose_step(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None) 
     incomplete = outcome.replicas.incomplete_servers if outcome.replicas else ()
     steps = (
         _preserve_memory(outcome) if facts.is_serving else None,
-        _preserve_data(outcome),
+        _preserve_data(outcome, facts),
         facts.repair if is_damage or needs_repair else None,
         _reset_server(facts) if is_damage or is_diverged else None,
         Advice(AdviceKind.PRESERVE_DIVERGED_REPLICAS, peers=incomplete) if is_diverged else None,
         remedy,
         _preserve_damaged_files(outcome),
         _find_lost_logs(outcome),
+        start_undecided(outcome, facts.tails) if facts.is_serving else None,
     )
     advice = next(filter(facts.allows, steps), None)
     return advice and _respect_probes(_exclude_outsiders(advice, outcome, facts), outcome)
@@ -226,7 +234,7 @@ def add_advice(
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
     if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan
-    is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome))
+    is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome, known))
     return replace(
         outcome,
         advice=advice,
@@ -265,17 +273,16 @@ def _preserve_memory(outcome: Outcome) -> Advice | None:
     return Advice(AdviceKind.KEEP_RUNNING, peers=serving) if serving and unfit.issuperset(serving) else None
 
 
-def _preserve_data(outcome: Outcome) -> Advice | None:
-    return _rescue_lost_data(outcome) or _preserve_both_histories(outcome)
+def _preserve_data(outcome: Outcome, facts: RecoveryFacts) -> Advice | None:
+    return (
+        keep_holders_stopped(outcome, facts.tails)
+        or _rescue_lost_data(outcome)
+        or _preserve_both_histories(outcome)
+    )
 
 
 def _rescue_lost_data(outcome: Outcome) -> Advice | None:
     """Return the backup that saves the remaining copies, if data was or may be lost."""
-    incident, lost = outcome.incident, outcome.lost
-    if incident and incident.leader is not None and lost:
-        holders = {copy.server or 0 for copy in lost.copies}
-        if absent := holders - {incident.leader, *incident.followers, *incident.out}:
-            return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=tuple(sorted(absent)))
     if loss := next((each for each in outcome.losses if not each.is_violation), None):
         kind = AdviceKind.RESCUE_LOST_WRITES if loss.still_on else AdviceKind.PRESERVE_ALL_VOLUMES
         return Advice(kind, peers=loss.still_on)

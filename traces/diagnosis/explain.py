@@ -137,6 +137,7 @@ def _collect_facts(outcome: Outcome, recording: OpenRecording, validator: Valida
         has_lost_disk=_has_empty_voter(recording, validator) or _has_older_disk(outcome, validator),
         is_serving=_is_serving(outcome, recording, validator),
         removed=removed,
+        tails=validator.omitted_tails,
         pending=find_pending_reconfig(outcome, validator.final_histories, members, validator.final_disks),
     )
     # The planner models one configuration and stops every server, so it cannot end a pending reconfiguration.

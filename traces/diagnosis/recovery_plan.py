@@ -8,7 +8,7 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.plan import RecoveryPlan, StepKind
 from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartResult
-from zabcheck.traces.results.status import Status
+from zabcheck.traces.results.status import ProblemKind, Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -60,8 +60,9 @@ def has_other_folders(recording: OpenRecording) -> bool:
 
 
 def shows_loss(outcome: Outcome) -> bool:
-    """Return whether a commit was lost or probably lost. A transaction that a start drops may be its last copy."""
-    return outcome.has_lost or bool(outcome.probably_lost)
+    """Return whether a commit was or may be lost. A transaction that a start drops may be its last copy."""
+    has_doubtful_tail = any(each.kind is ProblemKind.TAIL_AFTER_EMPTY_START for each in outcome.problems)
+    return outcome.has_lost or bool(outcome.probably_lost) or has_doubtful_tail
 
 
 def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:

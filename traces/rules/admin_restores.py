@@ -27,7 +27,7 @@ class AdminRestoreRule(Rule):
         self._disk_rule = disk_rule
         self._restores: dict[int, Alarm] = {}  # by server, until it restarts, leads again or is synchronized
         self._votes: dict[int, int] = {}  # of those servers, since their restores
-        self._dropped: list[tuple[Alarm, int]] = []  # with the zxid from which the next epoch started
+        self._dropped: list[tuple[Alarm, Activated, int]] = []  # with the next epoch, and its initial zxid
 
     def get_handlers(self) -> EventHandlers:
         return {
@@ -47,15 +47,20 @@ class AdminRestoreRule(Rule):
 
     def _on_activated(self, event: Activated) -> None:
         if restore := self._restores.pop(event.server or 0, None):
-            self._dropped.append((restore, self._votes.get(event.server or 0, 0)))
+            self._dropped.append((restore, event, self._votes.get(event.server or 0, 0)))
 
     def list_problems(self) -> Iterator[Problem]:
-        """Yield the pending restores, and each dropped one unless a quorum's logs show that no write followed it."""
+        """Yield the pending restores, and those that an election has dropped together with later writes."""
         if pending := [each for sid, each in sorted(self._restores.items()) if sid not in self._votes]:
             servers = tuple(each.server or 0 for each in pending)
             yield Problem(ProblemKind.RESTORED_IN_MEMORY, servers, at=pending[0].at)
+        for restore, _ in self.list_losses():
+            yield Problem(ProblemKind.RESTORE_DROPPED, (restore.server or 0,), at=restore.at)
+
+    def list_losses(self) -> Iterator[tuple[Alarm, Activated]]:
+        """Yield each dropped restore with the next activation, unless a quorum's logs show that no write followed it."""
         disks = self._disk_rule.get_final_histories()
         ends = {sid: {last.zxid for _, last in disk.contiguous_ranges} for sid, disk in disks.items()}
-        for restore, zxid in self._dropped:
+        for restore, activation, zxid in self._dropped:
             if not self.members.is_quorum(frozenset(sid for sid in ends if zxid in ends[sid])):
-                yield Problem(ProblemKind.RESTORE_DROPPED, (restore.server or 0,), at=restore.at)
+                yield restore, activation

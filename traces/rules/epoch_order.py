@@ -356,6 +356,12 @@ class EpochOrder(Rule):
             return self._roles[sid] == {"observing"}
         return sid in self.members.recorded_observers and not self.members.config_history
 
+    def may_have_voted_in(self, sid: int, number: int) -> bool:
+        """Return whether a server may have acknowledged a proposal of an epoch. Its leader's log names the learners."""
+        logged = [each for each in self._epochs_by_number.get(number, ()) if each.supporters]
+        is_member = any(sid in each.members for each in logged) or not logged
+        return is_member and not self.is_observer(sid)
+
     def is_due_to_disks(self, history: InitialHistory) -> bool:
         """Return whether replaced disks explain that an epoch lacks commits.
 

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid
 from zabcheck.traces.event import Operation, Proposed
 from zabcheck.traces.membership.members import UNSET
+from zabcheck.traces.results.finding import Fate
 from zabcheck.traces.results.guarantees import (
     FIRST_GUARANTEE,
     GUARANTEES,
@@ -33,7 +34,7 @@ from zabcheck.traces.rules.witnesses import Witnesses
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.traces.event import Notified, Record
+    from zabcheck.traces.event import Base, Notified, Record
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
@@ -82,11 +83,19 @@ class LeaderChanges(Rule):
         unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})
         return sorted((*order.epochs, *unlogged), key=lambda epoch: (epoch.numbering, epoch.number))
 
-    def list_changes(self, findings: Sequence[Finding]) -> Iterator[LeaderChange]:
-        """Yield each leader change, given the findings that the evidence supports."""
+    def list_changes(
+        self, findings: Sequence[Finding], lossy_activations: Sequence[Base] = ()
+    ) -> Iterator[LeaderChange]:
+        """Yield each leader change.
+
+        Args:
+            findings: the findings that the evidence supports.
+            lossy_activations: the activations of the epochs that began with a reported loss which no finding shows.
+        """
         order, epochs = self._order, self.list_epochs()
         histories = {(numbering, each.epoch): each for numbering, each in order.list_initial_histories()}
         violated = self._place_violations(findings, epochs)
+        violated[FIRST_GUARANTEE].update(each for each in epochs if each.activation in lossy_activations)
         with_omission = {history.epoch for history in self._list_omitting()}
         for previous, epoch in pairwise(epochs):
             history, activation = histories.get((epoch.numbering, epoch.number)), epoch.activation
@@ -129,13 +138,17 @@ class LeaderChanges(Rule):
     ) -> dict[str, set[Epoch]]:
         """Return, by property, the epochs that omit the transaction of a violation, or else follow its epoch."""
         placed: dict[str, set[Epoch]] = defaultdict(set)
-        for finding in (each for each in findings if each.property in GUARANTEES and not each.doubt_reason):
+        for finding in (each for each in findings if not each.doubt_reason):
+            # A finding on another property may show a lost commit too.
+            name = FIRST_GUARANTEE if finding.fate is Fate.LOST else finding.property
+            if name not in GUARANTEES:
+                continue
             zxid = finding.zxid or 0
             numbering = self._order.find_epoch(zxid, finding.events[0]).numbering
             omitting = self._order.find_omitting(zxid, numbering)
             later = [each for each in epochs if (each.numbering, each.number) > (numbering, get_epoch(zxid))]
             found = [each for each in later if omitting and each.number == omitting.epoch] or later
-            placed[finding.property].update(found[:1] if zxid else ())
+            placed[name].update(found[:1] if zxid else ())
         return placed
 
     def _find_missing_files(self, guarantee: str) -> MissingEvidence:

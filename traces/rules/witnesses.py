@@ -25,7 +25,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import pairwise
+from itertools import pairwise, zip_longest
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch, make_zxid
@@ -33,6 +33,7 @@ from zabcheck.traces.event import (
     Activated,
     Alarm,
     ElectionBegan,
+    EpochSet,
     FirstProposal,
     Left,
     Missing,
@@ -47,6 +48,8 @@ from zabcheck.traces.membership.members import UNSET, is_unset
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
@@ -64,6 +67,7 @@ class Service:
     vote: int | None = None  # the zxid with which the same process then voted
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
+    empty_start: Base | None = None  # the first later line which shows that the server has no data
     has_gap: bool = False  # whether lines may be missing, as at a rotation before a start
     lacks_lines: bool = False  # whether they are known to be
 
@@ -91,6 +95,7 @@ class Witnesses(Rule):
             Left: self._on_left,
             ElectionBegan: self._on_election_began,
             Notified: self._on_notified,
+            EpochSet: self._on_epoch_set,
             Alarm: self._on_alarm,
             Started: self._on_started,
             Missing: self._on_missing,
@@ -148,6 +153,13 @@ class Witnesses(Rule):
         is_own = event.sender == event.server == event.leader and event.state == "looking"
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
             last.epoch = int(event.epoch)
+        if is_own and event.epoch == 0 and event.zxid == 0:
+            last.empty_start = last.empty_start or event
+
+    def _on_epoch_set(self, event: EpochSet) -> None:
+        if event.epoch == 0:  # a server writes it only if it finds neither the epoch file nor any data
+            last = self._get_last(event)
+            last.empty_start = last.empty_start or event
 
     def _on_alarm(self, event: Alarm) -> None:
         """After the admin command ``restore``, a server votes with a database that it no longer writes."""
@@ -206,6 +218,18 @@ class Witnesses(Rule):
         votes = self._votes[sid]
         count = bisect_left(votes, make_zxid(epochs.stop))
         return votes[count - 1] if count and get_epoch(votes[count - 1]) in epochs else 0
+
+    def list_empty_starts(self, epoch: int, next_epoch: int) -> Iterator[Base]:
+        """Yield the empty starts that may lie between two epochs.
+
+        The server had not served ``next_epoch`` before such a start, and did not serve ``epoch`` after it.
+        """
+        for services in self._services.values():
+            for before, after in zip_longest(services, services[1:]):
+                is_after_next = (before.epoch or 0) >= next_epoch
+                is_before_epoch = after is not None and after.epoch is not None and after.epoch <= epoch
+                if before.empty_start and not (is_after_next or is_before_epoch):
+                    yield before.empty_start
 
     def list_covered(self, epoch: int) -> set[int]:
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
