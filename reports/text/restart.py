@@ -129,7 +129,7 @@ _DOUBTS = {
             "leave it out if it has none"
         ),
     ),
-    DoubtKind.EARLIER_LOSS: ("the recording shows lost commits, and a start may drop their last copy", ""),
+    DoubtKind.EARLIER_LOSS: ("commits were or may be lost, and a start may drop their last copy", ""),
     DoubtKind.UNKNOWN_FOLDERS: (
         "no zoo.cfg shows the dataDir of {servers}",
         "put one zoo.cfg into its folder",

@@ -58,7 +58,7 @@ class AdminRestoreRule(Rule):
             yield Problem(ProblemKind.RESTORE_DROPPED, (restore.server or 0,), at=restore.at)
 
     def list_losses(self) -> Iterator[tuple[Alarm, Activated]]:
-        """Yield each dropped restore with the next activation, unless a quorum's logs show that no write followed it."""
+        """Yield each dropped restore and the next activation, unless a quorum's logs show no write after it."""
         disks = self._disk_rule.get_final_histories()
         ends = {sid: {last.zxid for _, last in disk.contiguous_ranges} for sid, disk in disks.items()}
         for restore, activation, zxid in self._dropped:

@@ -4,8 +4,8 @@ A commit needs the ACKs of a quorum, and an epoch commits in zxid order. So if e
 in the next initial history, nothing after that history was committed, whoever else has logged it.
 
 A server logs a proposal before it acknowledges it, and leaves each role with a vote for the last zxid in its log. The
-bound is its highest such vote since it entered its last epoch. A vote for another server carries that server's zxid, and
-does not count. An ACK can outlive its record in three ways, and none lowers the bound:
+bound is its highest such vote since it entered its last epoch. A vote for another server carries that server's zxid,
+and does not count. An ACK can outlive its record in three ways, and none lowers the bound:
 
 - A TRUNC or SNAP removes the record. The vote that preceded the synchronization still counts.
 - A restart may lose records: unsynced or torn ones, or all that a backup or an empty disk lacks. So a vote after a
