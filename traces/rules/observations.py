@@ -170,8 +170,16 @@ class Observations(Rule):
             for key, each in self._latest.items():
                 if each.server == each.event.server == sid and each.zxid > event.zxid:
                     self._removed_to.setdefault(key, int(event.zxid))
-        if event.mode != "trunc" and not is_unset(event.zxid):
-            had = self._last_votes.get(sid, make_zxid(get_epoch(event.zxid)))
+        if is_unset(event.zxid):
+            return
+        epoch = get_epoch(event.zxid)
+        had = self._last_votes.get(sid, make_zxid(epoch))
+        # A leader that has lost the learner's epoch may take it back to a zxid that the learner never had. The learner
+        # adopts that zxid even from a TRUNC, and names its snapshot after it.
+        is_taken_back = get_epoch(had) > epoch
+        if is_taken_back:
+            had, _ = self._highest_votes.get((sid, epoch), (make_zxid(epoch), 0))
+        if event.mode != "trunc" or is_taken_back:
             self._synchronized[sid].add_range(had + 1, event.zxid + 1)
 
     def _observe_data_tree(self, event: Base, zxid: int) -> None:

@@ -87,7 +87,7 @@ def test_tail_of_the_leader_alone_is_not_committed(tmp_path):
     [
         (5, (1, 2, 3), "holds at 1 leader change, since "),
         (5, (2,), "undecided (needs the transaction logs of servers 1 and 3)"),
-        (9, (1, 2, 3), "(no log shows whether a proposal that epoch 2 omits was committed)"),
+        (9, (1, 2, 3), "holds at 1 leader change, since "),
     ],
 )
 def test_undecided_guarantee_names_the_missing_evidence(tmp_path, tail, with_disk, text):
@@ -145,6 +145,22 @@ def interrupt_diff():
 def test_proposal_from_a_logged_diff_is_not_committed(tmp_path):
     outcome = interrupt_diff().validate(tmp_path)
     assert (outcome.has_lost, outcome.probably_lost) == (False, None)
+
+
+@pytest.mark.slow
+def test_zxid_that_a_server_adopts_from_a_trunc_is_no_second_copy(tmp_path):
+    """Only server 3 logs a proposal, which epoch 2 rightly omits. Restored, it leads again with that proposal."""
+    ensemble = serve()
+    ensemble.write(ONE + 6, 3)
+    ensemble.look(1, 2, 3)
+    ensemble.elect(2, 2, 1)
+    ensemble.write(TWO + 1, 2, 1)
+    ensemble.look(1, 2)
+    ensemble.start(2, is_wiped=True)
+    ensemble.elect(3, 3, 2, 1)
+    ensemble.snapshot(1)
+    changes = ensemble.validate(tmp_path).leader_changes
+    assert [each.epoch for each in changes if each.verdicts["P1s"].verdict == "violated"] == [3]
 
 
 @pytest.mark.slow
