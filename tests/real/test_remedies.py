@@ -5,6 +5,7 @@ Each case breaks an ensemble, collects it with the collection script, and applie
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -19,9 +20,11 @@ from kazoo.client import KazooClient
 
 from tests.real.ensemble import TIMEOUT, Ensemble
 from tests.real.jars import require_build
+from tests.real.plans.trial import change_files
 from tests.real.slow_proxy import open_slow_proxy
 from tests.waiting import wait_until
 from zabcheck import validate
+from zabcheck.cli.main import main
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath, detect_release
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
@@ -375,6 +378,63 @@ def repair_stopped_peers(ensemble):
         ensemble.start(peer)
 
 
+def repair_undecided_tail(ensemble):
+    """Only the leader logs a create. The followers restart, so no vote shows that they never acknowledged it."""
+    ensemble.start_and_fill()
+    leader = ensemble.leader()
+    followers = ensemble.clients.keys() - {leader}
+    with ensemble.connect(leader) as client:
+        _, stat = client.create("/n", b"", include_data=True)
+        ensemble.acknowledged["/n"] = b""
+        ensemble.wait_until_idle()
+        ensemble.pause(*followers)
+        client.create_async("/tail", b"only on the leader")
+        ensemble.wait_for_record(leader, b"only on the leader")
+        for sid in (leader, *followers):
+            ensemble.kill(sid)
+    for sid in followers:
+        ensemble.start(sid)
+    ensemble.write(3)
+    advice = ensemble.request_advice(AdviceKind.START_PEER)
+    (tail,) = advice.tails
+    assert (advice.peers, tail.server, tail.first) == ((leader,), leader, stat.czxid + 1)
+    for directory in ("data", "txn"):
+        shutil.copytree(ensemble.get_home(leader) / directory, ensemble.folder / "copy" / directory)
+    ensemble.start(leader)
+    assert any(b"only on the leader" in log.read_bytes() for log in ensemble.folder.glob("copy/txn/*/log.*"))
+
+
+def repair_tail_after_empty_start(ensemble):
+    """Two servers acknowledge writes. One loses its disk, and elects the third. Each start overwrites the log."""
+    for sid in ensemble.clients:
+        ensemble.configure(sid, {"snapCount": 1000})  # a snapshot within the tail would suggest its commit
+    lagging = ensemble.start_and_fill()
+    holder = ensemble.leader()
+    (wiped,) = ensemble.clients.keys() - {lagging, holder}
+    ensemble.kill(lagging)
+    ensemble.write(3)
+    for sid in (holder, wiped):
+        ensemble.kill(sid)
+    for directory in ("data", "txn"):
+        shutil.rmtree(ensemble.get_home(wiped) / directory / "version-2")
+    for sid in (lagging, wiped):
+        (ensemble.get_home(sid) / "zookeeper.log").unlink()
+        ensemble.start(sid)
+    ensemble.leader()
+    assert ensemble.request_advice(AdviceKind.BACK_UP_BEFORE_START).peers == (holder,)
+    report = ensemble.folder / "restart.json"
+    main(["check", "restart", "--from", str(ensemble.folder / "recording"), "--json", str(report)])
+    choices = json.loads(report.read_text())["plan"]["choices"]
+    for sid in (lagging, wiped):
+        ensemble.kill(sid)
+    for step in next(each for each in choices if each["source"] == holder)["steps"]:
+        change_files(step, {sid: ensemble.get_home(sid) for sid in ensemble.clients})
+        if step["kind"] == "start":
+            for sid in step["servers"]:
+                ensemble.start(sid)
+            ensemble.leader()
+
+
 def repair_name_resolution(ensemble):
     sid = ensemble.start_and_fill()
     ensemble.kill(sid)
@@ -617,6 +677,8 @@ CASES = {
     repair_invalid_setting: AdviceKind.FIX_CONFIGURATION,
     repair_unlisted_id: AdviceKind.ADD_TO_PEER_LIST,
     repair_stopped_peers: AdviceKind.START_PEER,
+    repair_undecided_tail: AdviceKind.START_PEER,
+    repair_tail_after_empty_start: AdviceKind.FOLLOW_PLAN,
     repair_name_resolution: AdviceKind.FIX_NAME_RESOLUTION,
     repair_small_heap: AdviceKind.ADD_MEMORY,
     repair_full_disk: AdviceKind.FREE_DISK_SPACE,

@@ -142,4 +142,4 @@ def test_a_guarantee_has_its_verdict_under_both_names(names):
     survives, discarded = names
     lost, kept = (validate(find_bundled_recording(name)) for name in ("lost-write", "discarded-write"))
     assert (lost.violates(survives), lost.holds(survives)) == (True, False)
-    assert (kept.violates(discarded), kept.holds(discarded)) == (False, True)
+    assert (kept.violates(discarded), kept.holds(discarded), kept.holds(survives)) == (False, True, True)

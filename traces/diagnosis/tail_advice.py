@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from zabcheck.traces.results.advice import OmittedTail
+    from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
 
 # These back up all data directories, and then move the server's files aside.
@@ -30,18 +31,25 @@ def keep_holders_stopped(outcome: Outcome, tails: Sequence[OmittedTail]) -> Advi
     holders = {tail.server for tail in tails}.union(*(loss.still_on for loss in outcome.losses))
     if incident.leader is not None and outcome.lost:
         holders |= {copy.server or 0 for copy in outcome.lost.copies}
-    # A server that is out of service may be running and failing to join, unless its probe shows that it is down.
-    running = {incident.leader, *incident.followers, *incident.out, *incident.probed} - {*incident.down}
-    stopped = tuple(sorted(holders - running))
+    stopped = tuple(sorted(holders - _list_running(incident)))
     return Advice(AdviceKind.BACK_UP_BEFORE_START, peers=stopped) if stopped else None
 
 
 def start_undecided(outcome: Outcome, tails: Sequence[OmittedTail]) -> Advice | None:
-    """Return the start of the servers that are down with a tail whose leader change is undecided."""
-    changes, down = outcome.leader_changes or (), outcome.incident.down if outcome.incident else ()
+    """Return the start of the stopped servers with a tail whose leader change is undecided."""
+    if (incident := outcome.incident) is None:
+        return None
+    changes, stopped = outcome.leader_changes or (), {*incident.missing_voters} - _list_running(incident)
     undecided = {each.epoch for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"}
-    peers = tuple(tail.server for tail in tails if tail.server in down and tail.omitting_epoch in undecided)
+    peers = tuple(
+        tail.server for tail in tails if tail.server in stopped and tail.omitting_epoch in undecided
+    )
     return Advice(AdviceKind.START_PEER, peers=peers) if peers else None
+
+
+def _list_running(incident: Incident) -> set[int | None]:
+    """Return the servers that may be running. One that is out of service may keep trying to join."""
+    return {incident.leader, *incident.followers, *incident.out, *incident.probed} - {*incident.down}
 
 
 def add_tails(advice: Advice, tails: Sequence[OmittedTail]) -> Advice:

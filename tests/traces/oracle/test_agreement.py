@@ -1,9 +1,12 @@
 """The validator agrees with the model on replayed runs. `python -m tests.traces.oracle` tries many more."""
 
+from collections import Counter
+
 import pytest
 
 from tests.checker.agreement import needs_core
 from tests.traces.oracle.agreement import list_disagreements
+from tests.traces.oracle.info_logs import LOSING_FAULTS, judge
 from tests.traces.oracle.runs import (
     CATALOGED_FAULTS,
     CORRECT_SCOPES,
@@ -38,6 +41,16 @@ def test_a_write_in_a_fuzzy_snapshot_is_a_divergence_and_leaves_the_guarantee_un
 def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path):
     run = make_violating_run(fault, seed=FAULTS.index(fault) % 2)  # odd seeds continue after the violation
     assert list_disagreements(run, tmp_path, fault.guarantee) == []
+
+
+@pytest.mark.slow
+@pytest.mark.long_except("unapplied-diff P1s")
+@needs_core
+@pytest.mark.parametrize("fault", LOSING_FAULTS, ids=str)
+def test_votes_never_confirm_a_leader_change_that_lost_a_commit(fault, tmp_path):
+    counts = Counter()
+    assert judge(make_violating_run(fault, seed=1), tmp_path, counts) == []
+    assert counts
 
 
 @pytest.mark.slow

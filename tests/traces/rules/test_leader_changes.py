@@ -320,6 +320,7 @@ def test_an_election_after_the_admin_command_restore_is_data_loss(recordings, na
     outcome = validate(recordings / name)
     assert (outcome.status, outcome.violates("P1s")) == ("data loss", name == "admin-restore")
     assert (outcome.violates("P2"), outcome.has_returned) == (False, False)
+    assert list_verdicts(outcome)[2] == "violated"
     assert "after the admin command `restore`, server 2 won an election" in format_screen(outcome)
 
 

@@ -1,0 +1,121 @@
+"""The votes that show that an omitted proposal was not committed, and those that only seem to."""
+
+import pytest
+
+from tests.traces.scripted_logs import ONE, TWO, serve
+from zabcheck.reports.text.guarantees import describe_change
+
+pytestmark = pytest.mark.slow
+
+KEPT = (*range(ONE + 1, ONE + 6), TWO + 1)
+
+
+def fail_over(ensemble, tmp_path, *, returns=True):
+    """The leader, which alone is known to have a sixth proposal, is replaced by server 1. Return that change."""
+    *others, old = ensemble.logs
+    ensemble.write(ONE + 6, old)
+    ensemble.elect(1, 2, *others[1:])
+    ensemble.write(TWO + 1, *others)
+    if returns:
+        ensemble.start(old)
+    disks = dict.fromkeys(others, KEPT) | {old: range(ONE + 1, ONE + 7)}
+    (change,) = ensemble.validate(tmp_path, disks).leader_changes
+    assert change.omits_proposal
+    return change
+
+
+def holds(change):
+    return change.verdicts["P1s"].verdict == "holds"
+
+
+def rejoin(ensemble, sid, sync, *steps):
+    """Synchronize a server to the fifth transaction, with the leader of epoch 1."""
+    log = ensemble.logs[sid]
+    log.say("QuorumPeer", "FOLLOWING")
+    log.say("Learner", f"{sync} {ONE + 5:#x}")
+    for step in steps:
+        if step == "broadcast":
+            log.say("QuorumPeer", "Peer state changed: following - broadcast")
+        else:
+            log.say("Learner", f"Learner received {step} message")
+    ensemble.state[sid] = 1, ONE + 5
+
+
+@pytest.mark.parametrize("returns", [True, False])
+@pytest.mark.parametrize(
+    ("size", "witnesses", "is_shown"),
+    [(3, (1, 2), True), (3, (1,), False), (5, (1, 2, 3), True), (5, (1, 2), False)],
+)
+def test_every_quorum_needs_a_server_that_voted_without_a_restart(
+    size, witnesses, is_shown, returns, tmp_path
+):
+    ensemble = serve(size)
+    ensemble.look(*witnesses)
+    ensemble.start(*(sid for sid in range(1, size) if sid not in witnesses))
+    change = fail_over(ensemble, tmp_path, returns=returns)
+    assert holds(change) == is_shown
+    assert is_shown or describe_change(change, "P1s").startswith("no log shows whether a proposal")
+
+
+def test_a_vote_for_another_server_is_no_bound(tmp_path):
+    """Server 2 first supports the old leader, whose vote has the proposal."""
+    ensemble = serve()
+    ensemble.look(1, 2)
+    ensemble.logs[2].vote(3, 3, 2, zxid=ONE + 6, epoch=1)
+    assert holds(fail_over(ensemble, tmp_path))
+
+
+def test_the_leaders_vote_is_no_bound_if_a_follower_had_more(tmp_path):
+    """Two followers of five suffice for no commit, but the others have restarted, and may have had it too."""
+    ensemble = serve(5)
+    ensemble.look(5)
+    ensemble.write(ONE + 6, 4)
+    ensemble.look(4)
+    ensemble.start(1, 2, 3)
+    ensemble.elect(1, 2, 2, 3)
+    ensemble.write(TWO + 1, 1, 2, 3)
+    disks = dict.fromkeys((1, 2, 3), KEPT) | {4: range(ONE + 1, ONE + 7), 5: KEPT[:-1]}
+    (change,) = ensemble.validate(tmp_path, disks).leader_changes
+    assert not holds(change)
+
+
+def test_a_vote_before_a_trunc_still_counts(tmp_path):
+    """Server 2 logs the proposal in a synchronization that fails, and the next one removes it."""
+    ensemble = serve()
+    ensemble.look(1, 2)
+    rejoin(ensemble, 2, "Getting a diff from the leader", "NEWLEADER")
+    ensemble.state[2] = 1, ONE + 6
+    ensemble.look(2)
+    rejoin(ensemble, 2, "Truncating log to get in sync with the leader", "NEWLEADER")
+    ensemble.look(2)
+    assert not holds(fail_over(ensemble, tmp_path))
+
+
+@pytest.mark.parametrize("is_restarted", [False, True])
+def test_a_server_that_restarts_within_a_synchronization_may_have_acknowledged_more(is_restarted, tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2)
+    rejoin(ensemble, 2, "Getting a diff from the leader", "NEWLEADER")
+    (ensemble.start if is_restarted else ensemble.look)(2)
+    assert holds(fail_over(ensemble, tmp_path)) != is_restarted
+
+
+@pytest.mark.parametrize("is_complete", [False, True])
+@pytest.mark.parametrize("disk", [{}, {"zxid": ONE + 3}, {"is_wiped": True}], ids=["kept", "older", "wiped"])
+def test_only_a_complete_synchronization_restores_what_a_restart_may_have_lost(disk, is_complete, tmp_path):
+    ensemble = serve()
+    ensemble.start(2, **disk)
+    rejoin(
+        ensemble, 2, "Getting a snapshot from leader", "NEWLEADER", "UPTODATE", *["broadcast"] * is_complete
+    )
+    ensemble.look(1, 2)
+    # Beside an omitted proposal, a wiped disk of the same epoch is a sign of a loss by itself.
+    assert holds(fail_over(ensemble, tmp_path)) == (is_complete and "is_wiped" not in disk)
+
+
+def test_a_log_that_begins_after_the_synchronization_is_no_witness(tmp_path):
+    ensemble = serve()
+    ensemble.logs[2].lines.clear()
+    ensemble.logs[2].say("Follower", "Exception when following the leader", "java.io.EOFException")
+    ensemble.look(1, 2)
+    assert not holds(fail_over(ensemble, tmp_path))
