@@ -13,6 +13,7 @@ class Ensemble:
     def __init__(self, size=3):
         self.logs = {sid: ServerLog(sid) for sid in range(1, size + 1)}
         self.state = dict.fromkeys(self.logs, (0, 0))  # by server: its epoch and last zxid
+        self.settings = ""  # further lines of zoo.cfg
 
     def step(self):
         for log in self.logs.values():
@@ -91,7 +92,7 @@ class Ensemble:
     def validate(self, tmp_path, disks=None, voters=None):
         folder = save(self.logs, tmp_path / "r")
         lines = (f"server.{sid}=10.0.0.{sid}:2888:3888\n" for sid in voters or self.logs)
-        (folder / "zoo.cfg").write_text("".join(lines))
+        (folder / "zoo.cfg").write_text(self.settings + "".join(lines))
         for sid, zxids in (disks or {}).items():
             disk = folder / f"s{sid}/version-2"
             disk.mkdir()

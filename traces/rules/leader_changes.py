@@ -230,9 +230,10 @@ class LeaderChanges(Rule):
         )
         # The history may end with a reconfiguration, which changes the quorum for the next proposal.
         first_omitted = max(history.zxid, make_zxid(previous.number)) + 1
-        return self._meets_every_quorum(
-            {sid for sid, bound in bounds.items() if is_included(bound)}, previous, first_omitted
-        )
+        witnesses = {sid for sid, bound in bounds.items() if is_included(bound)}
+        if omits_proposal and self.members.may_use_oracle:  # an oracle lets either voter commit alone
+            return witnesses.issuperset(self.members.voters)
+        return self._meets_every_quorum(witnesses, previous, first_omitted)
 
     def _excludes_other_epochs(self, previous: Epoch, epoch: int, zxid: int) -> bool:
         """Return whether the logs would show an epoch before this one that a quorum has lost with its disks."""

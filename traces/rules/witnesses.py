@@ -1,7 +1,8 @@
 """Finds the *witnesses* of a leader change: the servers whose logs bound what they had acknowledged before it.
 
 A commit needs the ACKs of a quorum, and an epoch commits in zxid order. So if every quorum has a witness whose bound is
-in the next initial history, nothing after that history was committed, whoever else has logged it.
+in the next initial history, nothing after that history was committed, whoever else has logged it. The quorums are those
+of the first omitted zxid, so they follow weights and reconfigurations, and have no observer.
 
 A server logs a proposal before it acknowledges it, and leaves each role with a vote for the last zxid in its log. The
 bound is its highest such vote since it entered its last epoch. A vote for another server carries that server's zxid,

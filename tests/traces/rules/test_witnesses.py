@@ -66,7 +66,7 @@ def test_a_vote_for_another_server_is_no_bound(tmp_path):
 
 
 def test_the_leaders_vote_is_no_bound_if_a_follower_had_more(tmp_path):
-    """Two followers of five suffice for no commit, but the others have restarted, and may have had it too."""
+    """The other followers have restarted, and may have had the proposal too."""
     ensemble = serve(5)
     ensemble.look(5)
     ensemble.write(ONE + 6, 4)
@@ -119,3 +119,20 @@ def test_a_log_that_begins_after_the_synchronization_is_no_witness(tmp_path):
     ensemble.logs[2].say("Follower", "Exception when following the leader", "java.io.EOFException")
     ensemble.look(1, 2)
     assert not holds(fail_over(ensemble, tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("settings", "size", "witnesses", "is_shown"),
+    [
+        ("oraclePath=/oracle", 2, (1,), False),
+        ("group.1=1:2:3:4:5\nweight.3=0\nweight.4=0", 5, (1, 2), True),
+        ("group.1=1:2:3:4:5\nweight.3=0\nweight.4=0", 5, (1, 3, 4), False),
+    ],
+    ids=["oracle", "weights", "zero weights"],
+)
+def test_the_witnesses_must_meet_the_configured_quorums(settings, size, witnesses, is_shown, tmp_path):
+    ensemble = serve(size)
+    ensemble.settings = f"{settings}\n"
+    ensemble.look(*witnesses)
+    ensemble.start(*(sid for sid in range(1, size) if sid not in witnesses))
+    assert holds(fail_over(ensemble, tmp_path)) == is_shown
