@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.event import Hex
+from zabcheck.traces.event import ElectionBegan, Hex, UptodateReceived
 from zabcheck.traces.results.advice import OmittedTail
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE
 from zabcheck.traces.results.losses import find_last_run
@@ -38,9 +38,19 @@ def list_omitted_tails(
         if omitting is None:
             continue
         # A server that failed while it joined keeps its tail, and only its disk shows that.
-        if sid in disks or not order.has_joined_since(sid, omitting):
+        if sid in disks or not (
+            order.has_joined_since(sid, omitting) or _has_rejoined(histories[sid], omitting.epoch)
+        ):
             first, _ = find_last_run(omitting.zxid, zxid)
             yield OmittedTail(sid, first, Hex(zxid), omitting.epoch)
+
+
+def _has_rejoined(history: ServerHistory, epoch: int) -> bool:
+    """Return whether a server's own log shows that it reached an epoch, or followed a leader since it had its tail."""
+    vote = history.find(ElectionBegan)
+    has_voted_with_tail = vote is not None and vote.zxid == history.disk.last_zxid
+    has_followed_since = history.find(UptodateReceived, unless=(ElectionBegan,)) is not None
+    return history.disk.epoch >= epoch or (has_voted_with_tail and has_followed_since)
 
 
 def list_doubtful_tails(
