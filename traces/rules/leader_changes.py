@@ -161,6 +161,21 @@ class LeaderChanges(Rule):
             transaction_logs=tuple(sorted(voters.difference(self._disk_rule.get_final_histories()))),
         )
 
+    def _list_short_disks(self, history: InitialHistory) -> list[int]:
+        """Return the servers whose disks have reached an epoch, but end before its initial history does.
+
+        Either their newest transaction logs were not copied, or the disks were replaced after the text logs end.
+        """
+        return [
+            sid
+            for sid, disk in self._disk_rule.get_final_histories().items()
+            if disk.record_count
+            and disk.epoch_files
+            and (disk.epoch_files.current or 0) >= history.epoch
+            and get_counter(history.zxid)
+            and disk.last_zxid < history.zxid
+        ]
+
     @cached_property
     def _first_compared(self) -> float:
         """The first epoch that is known to have started with a commit."""
@@ -183,6 +198,8 @@ class LeaderChanges(Rule):
         self, previous: Epoch, epoch: Epoch, history: InitialHistory | None, *, omits_proposal: bool
     ) -> ChangeVerdict:
         missing = self._find_missing_files(FIRST_GUARANTEE)
+        if history and (short := self._list_short_disks(history)):
+            missing = missing._replace(transaction_logs=tuple(sorted({*missing.transaction_logs, *short})))
         is_traced = previous.number in self._with_proposals or _has_event_file(previous)
         is_witnessed = history is not None and self._is_witnessed(
             previous, history, omits_proposal=omits_proposal

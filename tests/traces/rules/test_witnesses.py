@@ -3,6 +3,7 @@
 import pytest
 
 from tests.traces.scripted_logs import ONE, TWO, serve
+from zabcheck import validate
 from zabcheck.reports.text.guarantees import describe_change
 
 pytestmark = pytest.mark.slow
@@ -136,3 +137,16 @@ def test_the_witnesses_must_meet_the_configured_quorums(settings, size, witnesse
     ensemble.look(*witnesses)
     ensemble.start(*(sid for sid in range(1, size) if sid not in witnesses))
     assert holds(fail_over(ensemble, tmp_path)) == is_shown
+
+
+@pytest.mark.parametrize(("last", "missing"), [(5, ()), (2, (1,))])
+def test_a_disk_of_the_new_epoch_must_have_its_initial_history(last, missing, tmp_path):
+    """After its log ends, server 1 may have been wiped, and have reached the same epoch again."""
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    ensemble.elect(1, 2, 2, 3)
+    ensemble.validate(tmp_path, {1: range(ONE + 1, ONE + last + 1), 2: KEPT[:-1], 3: KEPT[:-1]})
+    for name in ("currentEpoch", "acceptedEpoch"):
+        (tmp_path / "r/s1/version-2" / name).write_text("2")
+    (change,) = validate(tmp_path / "r").leader_changes
+    assert (holds(change), change.verdicts["P1s"].missing.transaction_logs) == (not missing, missing)
