@@ -220,6 +220,20 @@ def test_restore_that_reuses_an_epoch_number_loses_that_epoch(times, tmp_path):
 
 
 @pytest.mark.slow
+def test_wiped_followers_show_a_loss_that_the_cut_log_of_their_leader_lacks(tmp_path):
+    ensemble = serve()
+    ensemble.start(1, 2, 3, is_wiped=True)
+    cut, ensemble.logs[3] = ensemble.logs[3], ServerLog(3)
+    ensemble.elect(3, 1, 1, 2)
+    ensemble.write(ONE + 9, 3, 1, 2)
+    ensemble.logs[3] = cut
+    ensemble.look(1, 2)
+    ensemble.elect(2, 2, 1)
+    outcome = ensemble.validate(tmp_path)
+    assert (outcome.status, outcome.incident.loss.is_probable) == (Status.DATA_LOSS, True)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [0, -3600])
 def test_wiped_follower_and_a_clock_step_reuse_no_epoch(step, tmp_path):
     ensemble = serve()
