@@ -37,11 +37,12 @@ if TYPE_CHECKING:
 
     from tests.real.diagnosis.busy.plan import BusyPlan
     from tests.real.diagnosis.cluster import Probe, Release, Server
+    from tests.real.diagnosis.leader_changes.truth import FailoverPlan
     from tests.real.diagnosis.plan import Plan
     from tests.real.diagnosis.random_operator.plan import OperatorPlan
     from tests.real.diagnosis.scenario import ActiveFault, Scenario
 
-    AnyPlan = Plan | OperatorPlan | BusyPlan
+    AnyPlan = Plan | OperatorPlan | BusyPlan | FailoverPlan
 
 FAILURE_NAME = "failure.txt"
 SUMMARY_NAME = "injected.txt"
