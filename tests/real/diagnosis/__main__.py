@@ -55,6 +55,7 @@ def build_parser() -> argparse.ArgumentParser:
     operator.add_argument(
         "--restarts", action="store_true", help="only restart the servers, in turn or all at once"
     )
+    operator.add_argument("--losing", action="store_true", help="skip the seeds that are unlikely to lose")
     busy = commands.add_parser("busy", help="record copies of busy ensembles, like `record`")
     busy.add_argument("--copies", type=int, default=4, help="of each ensemble, before its loss")
     failover = commands.add_parser("fail-over", help="record four leader changes per ensemble, like `record`")
@@ -103,6 +104,7 @@ def run_recorder(options: argparse.Namespace, jar_dirs: Mapping[str, Path]) -> I
         return record(options.folder, list(map(Plan, seeds, faults)), jar_dirs, options.jobs)
     if options.command == "operate":
         plans, module = list(map(draw_restart if options.restarts else draw_plan, seeds)), run
+        plans = [plan for plan in plans if plan.is_likely_to_lose or not options.losing]
     elif options.command == "busy":
         plans, module = [BusyPlan(seed, options.copies) for seed in seeds], busy_run
     else:

@@ -84,7 +84,7 @@ def main(job: Job) -> None:
     job.prepare_loopback()
     scenario = create_scenario(job)
     cluster, workload, rng = scenario.cluster, scenario.workload, scenario.rng
-    faults = [fault for fault in Fault if job.has_namespaces or fault is not Fault.PARTITION]
+    faults = [fault for fault in job.plan.faults if job.has_namespaces or fault is not Fault.PARTITION]
     with scenario.resources:
         cluster.start_all()
         scenario.write(100)

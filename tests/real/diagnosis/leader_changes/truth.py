@@ -29,6 +29,8 @@ class Fault(StrEnum):
 @dataclass(frozen=True)
 class FailoverPlan:
     seed: int
+    faults: tuple[Fault, ...] = tuple(Fault)
+    """each is injected once, in a random order"""
 
     def __str__(self) -> str:
         return f"seed {self.seed}"

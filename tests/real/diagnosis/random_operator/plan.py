@@ -85,6 +85,15 @@ class OperatorPlan:
     def __str__(self) -> str:
         return f"seed {self.seed}"
 
+    @property
+    def is_likely_to_lose(self) -> bool:
+        """Whether one action changes the disks of as many servers as an initial majority, and a start follows."""
+        last_start = max(index for index, action in enumerate(self.actions) if action.kind is Kind.START)
+        return any(
+            action.kind in (Kind.WIPE, Kind.RESTORE, Kind.DELETE_LOGS) and 2 * len(action.servers) > self.size
+            for action in self.actions[:last_start]
+        )
+
 
 class Operator:
     """Chooses actions that are possible after the earlier ones, without regard to their consequences."""
