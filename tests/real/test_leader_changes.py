@@ -118,15 +118,15 @@ def test_lists_each_failover_without_an_alarm(plan: FailoverPlan, tmp_path) -> N
 
 @pytest.mark.servers
 @pytest.mark.parametrize(
-    ("name", "is_cut"),
+    ("name", "cuts"),
     [
-        ("trunc-of-committed.unapplied", False),
-        *(pytest.param(name, True, marks=pytest.mark.long) for name in SCHEDULES),
+        pytest.param("trunc-of-committed.unapplied", slice(0), id="uncut"),
+        *(pytest.param(name, slice(None), id=name, marks=pytest.mark.long) for name in SCHEDULES),
     ],
 )
-def test_committed_survives_never_holds_after_a_schedule(name, is_cut, tmp_path) -> None:
+def test_committed_survives_never_holds_after_a_schedule(name, cuts, tmp_path) -> None:
     jars = require_build(list_affected_releases(SCHEDULES[name])[-1])
     record_schedule(SCHEDULES[name], jars, tmp_path / name)
-    whole, *_ = results = list(score.score_loss(tmp_path / name, None, is_cut=is_cut))
+    whole, *_ = results = list(score.score_loss(tmp_path / name, None, cuts))
     assert (whole.status, bool(whole.at_loss)) == ("data loss", True)
     assert [result for result in results if result.faults] == []

@@ -86,6 +86,14 @@ def build_parser() -> argparse.ArgumentParser:
     cut_scorer.add_argument("folder", type=Path, metavar="FOLDER")
     cut_scorer.add_argument("--only", nargs="+", metavar="NAME", help="only these recordings of FOLDER")
     cut_scorer.add_argument("--uncut", action="store_true", help="only the views with complete logs")
+    cut_scorer.add_argument(
+        "--part",
+        type=int,
+        nargs=2,
+        default=(1, 1),
+        metavar=("K", "N"),
+        help="only each Nth cut, from the Kth",
+    )
     cut_scorer.add_argument("--keep", type=Path, metavar="DIR", help="copy the wrong views to DIR/NAME/VIEW")
     for command in (scorer, operator_scorer, busy_scorer, failover_scorer):
         command.add_argument("folder", type=Path, metavar="FOLDER")
@@ -126,7 +134,9 @@ def main(arguments: list[str] | None = None) -> int:
     if options.command in scorers:
         return 0 if scorers[options.command](options.folder, options.seed) else 1
     if options.command == "score-cuts":
-        return 0 if score_cuts(options.folder, options.only, options.keep, is_cut=not options.uncut) else 1
+        first, step = options.part
+        cuts = slice(0) if options.uncut else slice(first - 1, None, step)
+        return 0 if score_cuts(options.folder, options.only, options.keep, cuts) else 1
     views = [view for view in VIEWS if options.view is None or view.name in options.view]
     return 0 if score(options.folder, options.seed, views, options.keep) else 1
 

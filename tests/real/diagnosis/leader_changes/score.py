@@ -102,11 +102,11 @@ def has_lost(change: Verdicts, epochs: Sequence[Establishment]) -> bool:
     return any(each.has_lost for each in candidates)
 
 
-def score_loss(recording: Path, keep: Path | None, *, is_cut: bool) -> Iterator[LossResult]:
-    """Validate each view of a lossy recording. Those with a fault are copied to ``keep``."""
+def score_loss(recording: Path, keep: Path | None, cuts: slice) -> Iterator[LossResult]:
+    """Validate a lossy recording whole and with the selected ``cuts``. Views with a fault are copied to ``keep``."""
     epochs = load_establishments(recording)
     for evidence in filter(Path.exists, (recording / EVIDENCE_NAME, recording / EARLY_NAME)):
-        for cut in (WHOLE, *(list_cuts(evidence) if is_cut else ())):
+        for cut in (WHOLE, *[*list_cuts(evidence)][cuts]):
             for has_disks in (True, False):
                 view = f"{evidence.name}-{cut.name}{'' if has_disks else '-no-disks'}"
                 with tempfile.TemporaryDirectory() as scratch:
@@ -125,14 +125,14 @@ def report(figures: Sequence[Figure]) -> bool:
     return bool(figures[0].total) and all(figure.is_met for figure in figures)
 
 
-def score_cuts(folder: Path, names: Collection[str] | None, keep: Path | None, *, is_cut: bool) -> bool:
+def score_cuts(folder: Path, names: Collection[str] | None, keep: Path | None, cuts: slice) -> bool:
     """Print a line for each loss and each faulty view, and the figures. Return whether all targets are met."""
     recordings = {path.parent for name in (LOSS_NAME, OBSERVATION_NAME) for path in folder.glob(f"*/{name}")}
     views, wholes = [], []
     for recording in sorted(each for each in recordings if names is None or each.name in names):
         if not any(epoch.has_lost for epoch in load_establishments(recording)):
             continue
-        whole, *_ = results = list(score_loss(recording, keep, is_cut=is_cut))
+        whole, *_ = results = list(score_loss(recording, keep, cuts))
         lines = [
             f"{recording.name}: {whole.status}; at the loss {sorted(whole.at_loss)}; {len(results)} views"
         ]
