@@ -7,16 +7,18 @@ from __future__ import annotations
 
 import pickle
 import random
+import shutil
 import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
 
 from tests.real.diagnosis.busy.copies import copy_servers
 from tests.real.diagnosis.busy.run import SECONDS_BEFORE_COPY, WRITES_PER_SECOND
-from tests.real.diagnosis.cluster import Cluster, Storage, parse_srvr
+from tests.real.diagnosis.cluster import Cluster, HarnessError, Storage, parse_srvr
 from tests.real.diagnosis.leader_changes.truth import Change, Failovers, Fault
 from tests.real.diagnosis.maintenance import AUTOPURGE
 from tests.real.diagnosis.network import Network
@@ -28,7 +30,7 @@ from tests.real.diagnosis.truth import Observation, derive_status, find_faults
 from tests.real.jars import draw_release
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from tests.real.diagnosis.cluster import Server
     from tests.real.diagnosis.observe import Job
@@ -80,12 +82,21 @@ def fail_over(scenario: Scenario, fault: Fault) -> Change:
     return Change(fault, old.sid, new.sid, epoch)
 
 
+@contextmanager
+def keep_files_on_failure(job: Job) -> Iterator[None]:
+    try:
+        yield
+    except (HarnessError, OSError):
+        shutil.copytree(job.scratch, job.target / "failed")
+        raise
+
+
 def main(job: Job) -> None:
     job.prepare_loopback()
     scenario = create_scenario(job)
     cluster, workload, rng = scenario.cluster, scenario.workload, scenario.rng
     faults = [fault for fault in job.plan.faults if job.has_namespaces or fault is not Fault.PARTITION]
-    with scenario.resources:
+    with scenario.resources, keep_files_on_failure(job):
         cluster.start_all()
         scenario.write(100)
         with workload.keep_busy(cluster, WRITES_PER_SECOND):
