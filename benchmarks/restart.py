@@ -22,7 +22,7 @@ import zabcheck
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.formats.disk import transaction_log
 from zabcheck.formats.transactions import TXN_HEADER, SetDataTxn, encode_body
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 EPOCHS, LAG, RELEASE, DATA = 10, 1000, "3.8.0", b"x" * 20
 

@@ -21,7 +21,7 @@ from zlib import adler32
 
 from zabcheck.formats.disk.transaction_log import TxnLogReader
 from zabcheck.formats.streams.source import walk_sources
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers.disks import data_dir
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track

@@ -20,7 +20,8 @@ from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
 from zabcheck.traces.ingest.cut_lines import check_last_lines, drop_log_notes
 from zabcheck.traces.ingest.inventory import build_inventory
-from zabcheck.traces.ingest.recording import list_rotations, merge_by_wall_clock
+from zabcheck.traces.ingest.opening import list_rotations
+from zabcheck.traces.ingest.recording import merge_by_wall_clock
 from zabcheck.traces.ingest.redaction import redact_stream
 from zabcheck.traces.linearizability.outcome import add_history_check, build_skipped_check
 from zabcheck.traces.membership.members import build_recorded_ensemble

@@ -23,7 +23,7 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, request_stop
 from zabcheck.checker.run import run_search
 from zabcheck.cli import commands
 from zabcheck.cli.exit_status import suggest_memory_remedy
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.rule_engine import Validator
 

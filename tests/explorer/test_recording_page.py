@@ -14,7 +14,7 @@ from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Notified, Recording
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.validate import validate_recording
 
 if TYPE_CHECKING:

@@ -18,7 +18,7 @@ from zabcheck.formats.transactions import RECONFIG, TXN_HEADER, SetDataTxn, enco
 from zabcheck.formats.wire import election_messages as election
 from zabcheck.formats.wire.quorum_packets import QuorumPacket, append_signature, encode_packet
 from zabcheck.traces import jsonl
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 ONE = 1 << 32
 ZOO_CFG = outages.ZOO_CFG.encode()

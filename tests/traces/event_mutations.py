@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from tests.traces import artefacts
 from tests.traces.mutation import mutation
 from zabcheck.traces import jsonl
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 if TYPE_CHECKING:
     from collections.abc import Callable

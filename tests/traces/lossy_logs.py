@@ -20,7 +20,7 @@ from msgspec import structs
 from tests.traces.degradations import read_entries
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.ingest.log_events import read_rotated_log
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.track import Track

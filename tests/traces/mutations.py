@@ -25,7 +25,7 @@ from tests.traces import (
 )
 from tests.traces.mutation import MUTATIONS, Mutation
 from zabcheck.traces.decide.recording import merge_outcomes
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:

@@ -26,7 +26,7 @@ from zabcheck.traces import rule_engine, threads
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Record
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers.disks import native_tree
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.readers.disks.log_index import index_logs

@@ -7,7 +7,7 @@ import pytest
 
 from tests.traces.scaled_inputs import INPUT_KINDS, write_input
 from zabcheck import validate
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
 
 pytestmark = pytest.mark.slow

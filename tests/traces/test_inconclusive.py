@@ -8,7 +8,7 @@ from tests.traces import outages
 from tests.traces.story import legal
 from zabcheck.traces.decide.recording import add_ingest_remarks, merge_outcomes
 from zabcheck.traces.event import Damaged, Looking
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.results.details.doubts import NoServerLog, SequenceGap
 from zabcheck.traces.results.outcome import InconclusiveCause, InconclusiveReason

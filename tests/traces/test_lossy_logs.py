@@ -11,7 +11,7 @@ import pytest
 from tests.traces.evidence_mutations import keep_sources
 from tests.traces.lossy_logs import FAILED, RANDOM_CHANGES, Sweep
 from tests.traces.mutations import unpacked
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.readers.logs.lines import read_log_lines
 from zabcheck.traces.readers.logs.repeats import WINDOW_LINES, RepeatFilter

@@ -8,7 +8,7 @@ from tests.stored_recordings import ROOT
 from tests.traces.ingest.test_stored_forms import replace_by_tar, unpack
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import ONLY_LOGS_FOLLOWED, LiveValidator
 
 pytestmark = pytest.mark.slow

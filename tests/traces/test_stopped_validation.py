@@ -28,7 +28,7 @@ from zabcheck.testing.recording_fixture import RecordingFixture
 from zabcheck.traces import threads
 from zabcheck.traces import validate as stages
 from zabcheck.traces.event import Recording
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers import supervision
 from zabcheck.traces.validate import export_recording
 

@@ -25,7 +25,7 @@ from zabcheck.model.zookeeper.catalog.versions import resolve_release
 from zabcheck.option_parsing import as_tuple, require_known_options
 from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
 from zabcheck.reports.text.restart import describe_doubts, list_disk_assumptions, list_search_assumptions
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.restart.disks import WhatIf
 from zabcheck.traces.restart.planner import plan_recovery
 from zabcheck.traces.restart.problem import StoppedEnsemble

@@ -21,7 +21,7 @@ from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.model import shipped
 from zabcheck.traces import jsonl
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.step_matching.recorder import StepRecorder, record_walk
 from zabcheck.traces.validate import validate_recording

@@ -18,7 +18,7 @@ from zabcheck.explorer.recording_endpoints import RecordingEndpoints
 from zabcheck.reports.diagram.page import PAGE_STYLE
 from zabcheck.reports.text.status import CLAUSES_BY_KIND
 from zabcheck.testing.recording_fixture import RecordingFixture
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.status import EFFECT_BY_PROBLEM_KIND, Problem, ProblemKind, Status
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")

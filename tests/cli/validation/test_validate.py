@@ -219,7 +219,7 @@ def test_limit_makes_verdict_inconclusive(zabcheck, conforming: Path, golden_out
     "point",
     [
         "zabcheck.traces.validate:<module>",
-        pytest.param("zabcheck.traces.ingest.recording:open_recording", marks=pytest.mark.long),
+        pytest.param("zabcheck.traces.ingest.opening:open_recording", marks=pytest.mark.long),
         pytest.param("zabcheck.traces.validate:validate_recording", marks=pytest.mark.long),
     ],
 )

@@ -16,7 +16,7 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.traces.disks.account import DiskReader
 from zabcheck.traces.disks.directory_loads import DirectoryLoads, open_directory
 from zabcheck.traces.disks.next_start import predict_next_start
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 
 def compare_disk(path, sid, jars):

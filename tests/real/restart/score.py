@@ -18,7 +18,7 @@ from tests.real.diagnosis.score import count_errors, count_share, format_figure,
 from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.restart.record import load_outage
 from tests.real.restart.start import Starter
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.restart.search import search_start_orders
 
 if TYPE_CHECKING:

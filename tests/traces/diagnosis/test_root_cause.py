@@ -13,7 +13,7 @@ from zabcheck.reports.diagram.from_recording import build_outcome_diagram
 from zabcheck.traces import jsonl
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.event import Claim, Hex, Loaded, Operation, Recording, SyncReceived
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.details.packets import TwoLeaders
 from zabcheck.traces.results.finding import Finding
 from zabcheck.traces.validate import validate_recording

@@ -17,7 +17,7 @@ from zabcheck.traces import jsonl
 from zabcheck.traces.diagnosis.happens_before import HappensBefore, get_clock_name
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import ElectionBegan, Looking, Notified, Recording, SyncReceived, SyncSent
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 if TYPE_CHECKING:
     from pathlib import Path

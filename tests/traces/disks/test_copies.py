@@ -9,7 +9,7 @@ from tests.traces.restart.ensembles import Server, format_config, write_ensemble
 from tests.traces.restart.test_layouts import arrange
 from tests.traces.restart.test_search import ALL, SOME, check, list_doubts
 from zabcheck import validate
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 pytestmark = pytest.mark.slow
 

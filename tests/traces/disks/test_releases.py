@@ -9,7 +9,7 @@ import zabcheck
 from tests.traces.replica_files import Leader, encode_multi
 from tests.traces.restart.test_search import check, list_doubts
 from tests.traces.rules.test_replicas import write_complete_disks
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.validate import export_recording
 

@@ -18,7 +18,7 @@ from zabcheck import UsageError, validate
 from zabcheck.cli.main import main
 from zabcheck.reports.text.status import list_status_fields
 from zabcheck.traces import jsonl
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 
 DATA = Path(__file__).parents[2] / "data"
 # By recording: whether the fault is ongoing, its kind, the servers of the cause, and the next step.

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from tests.traces.outages import ServerLog, save, serving
 from zabcheck import validate
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.rule_engine import Validator
 

@@ -17,7 +17,7 @@ from zabcheck.cli.main import main
 from zabcheck.model.quorums import Group, Hierarchical
 from zabcheck.reports.text.status import describe_outcome, format_status_line
 from zabcheck.traces.incidents.tolerance import count_tolerated_failures
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.results.status import Status
 

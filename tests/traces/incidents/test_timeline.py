@@ -28,7 +28,7 @@ from zabcheck.reports.text.timeline import find_precursor, list_timeline_fields
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Warned
 from zabcheck.traces.history import reducer, warnings
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.validate import validate_recording

@@ -11,7 +11,7 @@ from tests.traces.mutations import unpacked
 from tests.traces.story import Story, legal, vote
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Recording
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
 
 if TYPE_CHECKING:

@@ -21,7 +21,7 @@ from zabcheck.checker import UsageError
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.snappy import decompress_source
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.validate import validate_recording
 

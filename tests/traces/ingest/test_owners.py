@@ -12,8 +12,8 @@ from tests.traces.outages import ServerLog, serving
 from tests.traces.zookeeper_files import log_of
 from zabcheck import UsageError, validate
 from zabcheck.cli.main import main
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.owners import parse_server_number
-from zabcheck.traces.ingest.recording import open_recording
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:

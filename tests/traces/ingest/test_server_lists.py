@@ -6,7 +6,7 @@ import pytest
 
 from tests.traces.outages import ServerLog, save, serving
 from zabcheck import validate
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.status import ProblemKind, Status

@@ -14,7 +14,7 @@ from tests.traces.stored_forms import check_forms, find_fault, list_records, pac
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.ingest.archive_paths import unpack_path
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.status import ProblemKind
 
 ARCHIVES = {

@@ -14,7 +14,7 @@ from tests.traces.readers.logs.scan_oracles import assert_scan_matches_plain_rea
 from zabcheck import validate
 from zabcheck.formats.streams.source import source_from_bytes, source_from_file
 from zabcheck.reports.text.status import describe_problem
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.readers.logs.files import ServerLog, open_log_file
 from zabcheck.traces.readers.logs.tail import LogTailer

@@ -21,7 +21,7 @@ from zabcheck import UsageError
 from zabcheck.formats import json_lines
 from zabcheck.formats.streams.source import source_from_file
 from zabcheck.traces import jsonl
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.readers.jepsen import read_jepsen_history
 from zabcheck.traces.readers.logs.files import ServerLog

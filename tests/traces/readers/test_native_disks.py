@@ -44,7 +44,7 @@ from zabcheck.traces.diagnosis.happens_before import HappensBefore
 from zabcheck.traces.disks import replicas
 from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Hex, LogFileOpened, Record
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.readers.disks.native_tree import NativeNodes
 from zabcheck.traces.readers.disks.record_runs import RecordRun, merge_disks

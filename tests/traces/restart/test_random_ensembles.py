@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from tests.traces.restart.ensembles import elect, generate, write_ensemble
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.restart.ranges import Ranges, Span
 from zabcheck.traces.restart.search import search_start_orders
 

@@ -10,7 +10,7 @@ from tests.traces.readers.test_four_letter_words import format_srvr
 from tests.traces.story import ONE, Story, add_election, add_start, add_sync, vote
 from zabcheck import validate
 from zabcheck.traces.event import Base, Hex, Loaded, Started, SyncReceived, Warned
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.four_letter_words import parse_server_report
 from zabcheck.traces.results.details.anomalies import AckBeforeNewleader, AnomalyKind

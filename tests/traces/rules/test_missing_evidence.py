@@ -22,7 +22,7 @@ from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
 from zabcheck.reports.text.incident import describe_incident
 from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record, Snapshot
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.anomalies import CheckSkipped
 from zabcheck.traces.results.details.doubts import (

@@ -38,7 +38,7 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.tty.timeline import print_timeline
     from zabcheck.traces import jsonl
     from zabcheck.traces.diagnosis.timeline import Timeline, drop_duplicate_log_events
-    from zabcheck.traces.ingest.recording import open_recording
+    from zabcheck.traces.ingest.opening import open_recording
     from zabcheck.traces.validate import export_recording
 
     announce_bundled(args.paths)

@@ -14,7 +14,7 @@ from msgspec import structs
 
 from tests.traces.degradations import read_entries
 from zabcheck.checker import UsageError
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.results.status import Status

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from zabcheck.traces.event import Hex, Record
-from zabcheck.traces.ingest.recording import open_recording
+from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
 from zabcheck.traces.results.details.doubts import UnrecordedDelete
 from zabcheck.traces.results.details.kinds import FindingKind
