@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 DATA_FOLDER = "version-2"
 SUFFIXES = (".tar", ".tar.gz", ".tgz", ".zip")
-UNREAD_ARCHIVE_ADVICE = "unpack it and any archive around it"
+UNREAD_ARCHIVE_PATTERN = re.compile("unpack it and any archive around it|decompress it")
 HARMS = ("data loss", "diverged", "violation")
 SERVER_NAMES = ("zk{}", "zookeeper-{}", "node{}", "server{}.example.org", "s{}-copy")
 # For the folder around a version-2. Some suggest a backup, or a usual dataDir.
@@ -330,7 +330,7 @@ def find_fault(plain: dict[str, Any], stored: dict[str, Any], *, is_only_packed:
     is_false_alarm = after in HARMS and before not in HARMS
     is_false_pass = before in HARMS and (after == "healthy" or stored.get("safety") == "safe")
     # If the unread archives are all that is left, an error that says to unpack them is the right answer.
-    is_wrong_error = after == "error" and UNREAD_ARCHIVE_ADVICE not in stored["error"]
+    is_wrong_error = after == "error" and not UNREAD_ARCHIVE_PATTERN.search(stored["error"])
     if is_false_alarm or is_false_pass or is_wrong_error:
         return f"{before} -> {after} {stored.get('error', '')}"
     return None
