@@ -82,6 +82,7 @@ class RecoveryFacts:
     plan: RecoveryPlan | None = None  # possibly withheld
     pending: PendingReconfig | None = None
     tails: tuple[OmittedTail, ...] = ()
+    unseen_tails: tuple[OmittedTail, ...] = ()  # that servers without a supplied disk may have
 
     def allows(self, advice: Advice | None) -> bool:
         return advice is not None and (self.pending is None or self.pending.allows(advice))
@@ -97,7 +98,8 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return _follow_plan(plan, remedy)
     if advice is None or not advice.changes_server:
         return advice
-    advice = add_tails(advice, facts.tails)
+    unseen = facts.unseen_tails if advice.kind is AdviceKind.START_PEER else ()
+    advice = add_tails(advice, (*facts.tails, *unseen))
     if plan and plan.procedure:
         needs_backup = bool(plan.procedure.loss.ranges) or _is_at_risk(outcome)
         return replace(advice, needs_backup=needs_backup, start_order=plan.procedure.start_order)

@@ -23,6 +23,7 @@ from zabcheck.traces.diagnosis.repair import find_safe_repair
 from zabcheck.traces.diagnosis.resync import find_safe_reset
 from zabcheck.traces.diagnosis.root_cause import add_finding_events, add_root_cause
 from zabcheck.traces.diagnosis.shrink import shrink_findings
+from zabcheck.traces.diagnosis.tail_advice import list_unseen_tails
 from zabcheck.traces.disruptions.bug_signs import list_bug_signs
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.history.probes import ROLE_BY_MODE
@@ -133,11 +134,13 @@ def _collect_facts(outcome: Outcome, recording: OpenRecording, validator: Valida
     members, removed = validator.members, frozenset(recording.removed_servers)
     if configs := members.config_history:
         removed |= frozenset(members.sids) - configs.latest_committed.sids - configs.configurations[-1].sids
+    with_known_end = {*validator.final_disks, *(tail.server for tail in validator.omitted_tails)}
     facts = RecoveryFacts(
         has_lost_disk=_has_empty_voter(recording, validator) or _has_older_disk(outcome, validator),
         is_serving=_is_serving(outcome, recording, validator),
         removed=removed,
         tails=validator.omitted_tails,
+        unseen_tails=list_unseen_tails(outcome, validator.final_histories, with_known_end),
         pending=find_pending_reconfig(outcome, validator.final_histories, members, validator.final_disks),
     )
     # The planner models one configuration and stops every server, so it cannot end a pending reconfiguration.

@@ -9,13 +9,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.results.advice import Advice, AdviceKind
+from zabcheck.traces.results.advice import Advice, AdviceKind, OmittedTail
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Mapping, Sequence
 
-    from zabcheck.traces.results.advice import OmittedTail
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome
 
@@ -45,6 +45,24 @@ def start_undecided(outcome: Outcome, tails: Sequence[OmittedTail]) -> Advice | 
         tail.server for tail in tails if tail.server in stopped and tail.omitting_epoch in undecided
     )
     return Advice(AdviceKind.START_PEER, peers=peers) if peers else None
+
+
+def list_unseen_tails(
+    outcome: Outcome, histories: Mapping[int, ServerHistory], known: Collection[int]
+) -> tuple[OmittedTail, ...]:
+    """Return a tail for each voter that may not have joined the serving epoch, if its leader change is undecided.
+
+    The disks or the tails of the ``known`` servers show what they have.
+    """
+    incident, changes = outcome.incident, outcome.leader_changes
+    if incident is None or incident.leader is None or not changes:
+        return ()
+    last = changes[-1]
+    if last.verdicts[FIRST_GUARANTEE].verdict != "undecided":
+        return ()
+    joined = {sid for sid, history in histories.items() if history.disk.epoch >= last.epoch}
+    unseen = set(incident.voters).difference(known, joined, incident.followers, [incident.leader])
+    return tuple(OmittedTail(sid, None, None, last.epoch) for sid in sorted(unseen))
 
 
 def _list_running(incident: Incident) -> set[int | None]:

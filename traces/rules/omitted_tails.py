@@ -59,7 +59,7 @@ def list_doubtful_tails(
     """Yield a problem for each tail of an undecided leader change, if an empty start may have erased its ACK."""
     decided = {each.epoch for each in changes if each.verdicts[FIRST_GUARANTEE].verdict != "undecided"}
     for tail in (each for each in tails if each.omitting_epoch not in decided):
-        epoch = get_epoch(tail.last)
+        epoch = get_epoch(tail.last or 0)
         for start in witnesses.list_empty_starts(epoch, tail.omitting_epoch):
             if order.may_have_voted_in(start.server or 0, epoch):
                 yield Problem(ProblemKind.TAIL_AFTER_EMPTY_START, (tail.server,), at=start.at)

@@ -92,3 +92,13 @@ def test_a_loss_violates_only_the_later_use_of_an_epoch_number(tmp_path):
         (2, "undecided"),
         (2, "violated"),
     ]
+
+
+def test_a_server_without_a_supplied_disk_is_copied_after_an_undecided_change(tmp_path):
+    ensemble = restart_followers(is_wiped=False)
+    ensemble.elect(1, 2, 2)
+    for sid in (1, 2):
+        ensemble.logs[sid].cannot_reach(3, times=10)
+    text = format_advice(ensemble.validate(tmp_path).advice)
+    assert text.startswith("copy the dataDir and any dataLogDir of server 3; then start server 3")
+    assert text.endswith("the start removes any proposal of server 3 that epoch 2 omits")
