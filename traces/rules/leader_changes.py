@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base, Notified, Record
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
-    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
+    from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
     from zabcheck.traces.rules.epoch_order import EpochOrder
     from zabcheck.traces.rules.initial_histories import InitialHistory
     from zabcheck.traces.rules.logs.epochs import EpochRule
@@ -162,18 +162,24 @@ class LeaderChanges(Rule):
         )
 
     def _list_short_disks(self, history: InitialHistory) -> list[int]:
-        """Return the servers whose disks have reached an epoch, but end before its initial history does.
+        """Return the servers whose disks have reached an epoch, but lack its initial history or all its writes.
 
-        Either their newest transaction logs were not copied, or the disks were replaced after the text logs end.
+        Their newest transaction logs were not copied, or were replaced under the server or after its text log ends.
         """
+        disks = self._disk_rule.get_final_histories()
+        has_writes = any(disk.contains(make_zxid(history.epoch) + 1) for disk in disks.values())
+
+        def is_short(disk: DiskHistory) -> bool:
+            lacks_history = bool(get_counter(history.zxid)) and disk.last_zxid < history.zxid
+            return lacks_history or (has_writes and disk.last_zxid <= make_zxid(history.epoch))
+
         return [
             sid
-            for sid, disk in self._disk_rule.get_final_histories().items()
+            for sid, disk in disks.items()
             if disk.record_count
             and disk.epoch_files
             and (disk.epoch_files.current or 0) >= history.epoch
-            and get_counter(history.zxid)
-            and disk.last_zxid < history.zxid
+            and is_short(disk)
         ]
 
     @cached_property
@@ -206,7 +212,8 @@ class LeaderChanges(Rule):
         )
         # An omitted proposal may be the write of a client that has no history.
         is_bounded_by_replies = previous.number in self._with_replies and not omits_proposal
-        is_bounded = is_traced or is_witnessed or is_bounded_by_replies
+        has_standalone_writes = self.witnesses.has_standalone_writes(previous.number, epoch.number)
+        is_bounded = (is_traced or is_witnessed or is_bounded_by_replies) and not has_standalone_writes
         if not is_bounded and (omits_proposal or self._is_full_restart(previous, epoch)):
             missing = missing._replace(epochs=(previous.number,))
         if any(missing):

@@ -11,20 +11,26 @@ and does not count. An ACK can outlive its record in three ways, and none lowers
 - A TRUNC or SNAP removes the record. The vote that preceded the synchronization still counts.
 - A restart may lose records: unsynced or torn ones, or all that a backup or an empty disk lacks. So a vote after a
   restart bounds nothing. The process that last served must have voted, and so must each process that a leader has
-  synchronized since. The log must have no gap until the server serves again.
+  synchronized since. The log must have no gap until the server serves again. A whole run may be missing without a
+  sign, so the log must also show a service for each time that the leader's log shows the server joining.
 - The server lost the record in either way, and then served the same epoch again. Its log need not show the loss. But a
   leader sends a learner all its proposals, committed or not, before UPTODATE, and the learner queues them for its log
   before it enters the broadcast phase. The vote after such a *complete synchronization* covers every earlier ACK.
 
+A restart may also change the quorums, and a ``zoo.cfg`` shows only the last ones. So some witness must have run through
+the change: it accepts only a leader with a quorum of the old kind. A standalone server commits without any quorum, so
+its writes leave a change without a bound.
+
 Bugs in which a leader commits without the ACKs of a quorum, or a server acknowledges what it never logs, are beyond
-this argument. Only a commit that other evidence shows can reveal them.
+this argument. So is a log file that is replaced under a running server, which then votes with the replacement. Only
+other evidence can reveal them.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
-from collections import defaultdict
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import pairwise, zip_longest
 from typing import TYPE_CHECKING
@@ -37,10 +43,12 @@ from zabcheck.traces.event import (
     EpochSet,
     FirstProposal,
     Left,
+    LogFileOpened,
     Missing,
     Notified,
     PhaseEntered,
     Started,
+    SyncInputs,
     SyncReceived,
     UptodateReceived,
 )
@@ -68,6 +76,10 @@ class Service:
     vote: int | None = None  # the zxid with which the same process then voted
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
+    has_standalone_writes: bool = False  # by a later process
+    joined: Counter[int] = field(
+        default_factory=Counter
+    )  # of a leader: how often it synchronized each learner
     empty_start: Base | None = None  # the first later line which shows that the server has no data
     has_gap: bool = False  # whether lines may be missing, as at a rotation before a start
     lacks_lines: bool = False  # whether they are known to be
@@ -91,6 +103,8 @@ class Witnesses(Rule):
             Activated: self._on_activated,
             UptodateReceived: self._on_uptodate,
             SyncReceived: self._on_sync_received,
+            SyncInputs: self._on_sync_inputs,
+            LogFileOpened: self._on_log_file_opened,
             PhaseEntered: self._on_phase_entered,
             FirstProposal: self._on_first_proposal,
             Left: self._on_left,
@@ -114,12 +128,20 @@ class Witnesses(Rule):
         self._begin(event, int(event.epoch))
         service = self._led[int(event.epoch)] = self._get_last(event)
         service.is_synchronized = True  # a leader is the source of its epoch's proposals
+        service.joined.update(set(event.supporters) - {event.server or 0})
 
     def _on_uptodate(self, event: UptodateReceived) -> None:
         self._begin(event, self.context.histories.get(event.server).current.epoch)
 
     def _on_sync_received(self, event: SyncReceived) -> None:
         self._get_last(event).is_rejoining = True
+
+    def _on_sync_inputs(self, event: SyncInputs) -> None:
+        if not (last := self._get_last(event)).has_ended:
+            last.joined[event.learner] += 1
+
+    def _on_log_file_opened(self, event: LogFileOpened) -> None:
+        self._get_last(event).has_standalone_writes |= self.context.histories.get(event.server).is_standalone
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
         if event.phase == "broadcast" and not (last := self._get_last(event)).has_ended:
@@ -205,14 +227,36 @@ class Witnesses(Rule):
             allows_restart: whether a witness may have restarted after its vote.
             needs_synchronization: whether its log must show a complete synchronization before its last service.
         """
+        passages = self._passages[epoch]
+        has_same_quorums = any(not (before.has_restart or before.has_gap) for _, before, _ in passages)
+
+        def is_restart_harmless(sid: int, before: Service) -> bool:
+            return allows_restart and has_same_quorums and not self._may_lack_service(sid, before)
+
         return {
             sid: max(before.vote, self._find_highest_vote(sid, range(before.epoch or 0, epoch)))
-            for sid, before, _ in self._passages[epoch]
+            for sid, before, _ in passages
             if before.vote is not None
             and not before.has_gap
-            and (allows_restart or not before.has_restart)
+            and (not before.has_restart or is_restart_harmless(sid, before))
             and (before.is_synchronized or not needs_synchronization)
         }
+
+    def _may_lack_service(self, sid: int, last: Service) -> bool:
+        """Return whether the leader of a server's last service synchronized it more often than its own log shows."""
+        led = self._led.get(last.epoch or 0)
+        logged_count = sum(each.epoch == last.epoch for each in self._services[sid])
+        return led is not None and led.joined[sid] > logged_count
+
+    def has_standalone_writes(self, epoch: int, next_epoch: int) -> bool:
+        """Return whether a server may have written by itself between two epochs."""
+        return any(
+            before.has_standalone_writes
+            and (before.epoch or 0) < next_epoch
+            and (after is None or after.epoch is None or after.epoch > epoch)
+            for services in self._services.values()
+            for before, after in zip_longest(services, services[1:])
+        )
 
     def _find_highest_vote(self, sid: int, epochs: range) -> int:
         """Return the highest zxid of these epochs with which a server has ever voted, or 0."""

@@ -150,3 +150,51 @@ def test_a_disk_of_the_new_epoch_must_have_its_initial_history(last, missing, tm
         (tmp_path / "r/s1/version-2" / name).write_text("2")
     (change,) = validate(tmp_path / "r").leader_changes
     assert (holds(change), change.verdicts["P1s"].missing.transaction_logs) == (not missing, missing)
+
+
+@pytest.mark.parametrize(("restarted", "is_shown"), [((1,), True), ((1, 2), False)])
+def test_the_quorums_may_have_changed_if_every_witness_restarted(restarted, is_shown, tmp_path):
+    """With other weights, the old leader may have been a quorum by itself."""
+    ensemble = serve()
+    ensemble.look(1, 2)
+    ensemble.start(*restarted)
+    assert holds(fail_over(ensemble, tmp_path)) == is_shown
+
+
+@pytest.mark.parametrize("has_rejoined", [False, True])
+def test_a_run_that_only_the_leaders_log_shows_voids_the_earlier_vote(has_rejoined, tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2)
+    if has_rejoined:
+        ensemble.logs[3].send_diff(1, ONE + 5)
+    ensemble.start(1)
+    assert holds(fail_over(ensemble, tmp_path)) != has_rejoined
+
+
+def test_the_writes_of_a_standalone_server_are_lost_with_its_disk(tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    log = ensemble.logs[3]
+    log.say("QuorumPeerConfig", "Reading configuration from: zoo.cfg")
+    log.say("ZooKeeperServerMain", "Starting server")
+    log.say("ZKDatabase", f"Snapshot loaded in 5 ms, highest zxid is {ONE + 5:#x}, digest is 1")
+    log.say("FileTxnLog", f"Creating new log file: log.{ONE + 6:x}")
+    ensemble.start(3, is_wiped=True)
+    ensemble.elect(1, 2, 2, 3)
+    ensemble.write(TWO + 1, 1, 2, 3)
+    outcome = ensemble.validate(tmp_path, dict.fromkeys((1, 2, 3), KEPT))
+    assert (outcome.status, outcome.incident.loss.standalone) == ("data loss", 3)
+    assert not holds(outcome.leader_changes[0])
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_disk_without_the_new_epochs_writes_may_have_been_replaced_under_its_server(is_replaced, tmp_path):
+    ensemble = serve()
+    ensemble.look(1, 2, 3)
+    ensemble.elect(1, 2, 2, 3)
+    ensemble.write(TWO + 1, 1, 2, 3)
+    ensemble.validate(tmp_path, {1: KEPT[:-1] if is_replaced else KEPT, 2: KEPT, 3: KEPT})
+    for disk in tmp_path.glob("r/s?/version-2"):
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (disk / name).write_text("2")
+    assert holds(validate(tmp_path / "r").leader_changes[0]) != is_replaced
