@@ -234,6 +234,21 @@ def test_wiped_followers_show_a_loss_that_the_cut_log_of_their_leader_lacks(tmp_
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("is_added_later", [False, True])
+def test_wiped_followers_were_a_quorum_if_the_list_has_grown_since(is_added_later, tmp_path):
+    ensemble = serve()
+    ensemble.start(1, 2, 3, is_wiped=True)
+    ensemble.elect(3, 1, 1, 2)
+    del ensemble.logs[3]
+    for sid in (4, 5):
+        log = ensemble.logs[sid] = ServerLog(sid)
+        log.second += ensemble.logs[1].second + 60 if is_added_later else 0
+        log.start(0, 0)
+        log.say("ZKDatabase", "Snapshot loaded in 5 ms, highest zxid is 0x0, digest is 1")
+    assert bool(ensemble.validate(tmp_path, voters=range(1, 6)).incident.loss) == is_added_later
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [0, -3600])
 def test_wiped_follower_and_a_clock_step_reuse_no_epoch(step, tmp_path):
     ensemble = serve()
