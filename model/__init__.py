@@ -72,7 +72,18 @@ MODEL_NAMES = (*ZOOKEEPER_MODELS, *EXAMPLES)
 # The preset whose initial state is read from a recording.
 RESTART = "restart"
 # Its options besides the bounds.
-RESTART_INPUTS = ("recording", "quorum", "down", "wipe", "restore", "repair", "first", "jars", "jvm_flags")
+RESTART_INPUTS = (
+    "recording",
+    "quorum",
+    "down",
+    "wipe",
+    "restore",
+    "repair",
+    "first",
+    "keep",
+    "jars",
+    "jvm_flags",
+)
 
 # The preset whose servers start from generated data directories.
 DISKS = "disks"

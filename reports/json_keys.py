@@ -274,10 +274,24 @@ PLAN_OPERATION: Keys = (
     "max_epoch",
     "archive",
 )
-PLAN_STEP: Keys = ("kind", "servers", "source", "znode_count", "min_znode_count")
+PLAN_STEP: Keys = (
+    *("kind", "servers", "source", "znode_count", "min_znode_count"),
+    JsonKey("given_up_folders", ("server", "path", "is_copy")),
+)
+PLAN_WRITES: Keys = ("count", "is_count_exact", "first_time", "last_time", "paths")
+PLAN_CHOICE: Keys = (
+    "name",
+    "source",
+    "folder",
+    "snapshot_source",
+    "znode_count",
+    "served_last",
+    "ignored_copies",
+)
 PLAN_LOSS: Keys = (
     *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
     *(JsonKey("after", is_text=True), "avoided_by", JsonKey("revived", ZXID_RANGE), "extra_paths"),
+    *(JsonKey("given_up", PLAN_WRITES), JsonKey("brought_back", PLAN_WRITES)),
 )
 
 # model/zookeeper/catalog/bugs.py

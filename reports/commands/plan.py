@@ -1,51 +1,18 @@
-"""A recovery plan on the terminal and in JSON, as both ``validate`` and ``check restart`` report it."""
+"""A recovery plan in JSON, as both ``validate`` and ``check restart`` report it."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from rich.text import Text
-
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
-from zabcheck.reports.text.plan import (
-    describe_loss,
-    describe_steps,
-    introduce_procedure,
-    list_decision_fields,
-    list_plan_assumptions,
-    list_procedures,
-)
+from zabcheck.reports.text.choices import describe_loss
+from zabcheck.reports.text.plan import list_plan_assumptions
 from zabcheck.reports.text.plan_commands import list_commands
-from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.tty.console import print_with_prefix
-from zabcheck.reports.tty.summary import Field, print_fields
+from zabcheck.reports.text.plan_steps import describe_steps
 
 if TYPE_CHECKING:
-    from rich.console import Console
-
     from zabcheck.traces.results.plan import Procedure, RecoveryPlan
-
-LABEL_WIDTH = len("Undecided")
-
-
-def print_plan(console: Console, plan: RecoveryPlan, *, is_verbose: bool = False) -> None:
-    """Print a plan. Unless it is verbose, only the first procedure has its steps."""
-    print_fields(console, [Field(*each) for each in list_decision_fields(plan)], LABEL_WIDTH)
-    procedures = list_procedures(plan)
-    for procedure in procedures if is_verbose else procedures[:1]:
-        label, text = introduce_procedure(plan, procedure)
-        hidden = "the other choices" if plan.choices else "a plan for pods that start together"
-        others = f" (`--verbose` has {hidden})" * (len(procedures) > 1 and not is_verbose)
-        print_fields(console, [Field(label, text + others)], LABEL_WIDTH)
-        for number, (sentence, lines) in enumerate(describe_steps(procedure.steps), 1):
-            text = f"{sentence[0].upper()}{sentence[1:]}{':' if lines else '.'}"
-            print_with_prefix(console, Text(f"{number}. ", style="bold"), Text(text))
-            for prefix, line in lines:  # a line break would end a command
-                console.print(
-                    Text(f"       {prefix}", style="dim").append(sanitize_line(line), style="not dim"),
-                    soft_wrap=True,
-                )
 
 
 def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
@@ -57,14 +24,10 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         "alternative": plan.alternative and _serialize_procedure(plan.alternative),
         "ignored_copies": list(plan.ignored_copies),
         "has_earlier_loss": plan.has_earlier_loss,
+        "needs_choice": plan.needs_choice,
+        "kept": plan.kept,
         "choices": [
-            {
-                "source": each.source,
-                "folder": each.folder,
-                "snapshot_source": each.snapshot_source,
-                **_serialize_procedure(each),
-            }
-            for each in plan.choices
+            serialize(each, json_keys.PLAN_CHOICE) | _serialize_procedure(each) for each in plan.choices
         ],
         "doubts": [serialize(doubt, json_keys.DOUBT) for doubt in plan.doubts],
         "assumptions": list_plan_assumptions(plan),

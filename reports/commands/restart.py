@@ -9,7 +9,8 @@ from rich.text import Text
 
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_known_bugs
-from zabcheck.reports.commands.plan import LABEL_WIDTH, print_plan, serialize_plan
+from zabcheck.reports.commands.plan import serialize_plan
+from zabcheck.reports.commands.plan_screen import LABEL_WIDTH, print_plan
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and

@@ -130,6 +130,7 @@ _DOUBTS = {
         ),
     ),
     DoubtKind.EARLIER_LOSS: ("commits were or may be lost, and a start may drop their last copy", ""),
+    DoubtKind.OPEN_CHOICE: ("you must choose which data to keep", ""),
     DoubtKind.UNKNOWN_FOLDERS: (
         "no zoo.cfg shows the dataDir of {servers}",
         "put one zoo.cfg into its folder",
@@ -260,13 +261,10 @@ def _count(ranges: Sequence[ZxidRange]) -> int:
     return sum(each.count for each in ranges)
 
 
-def list_disk_assumptions(
-    result: RestartResult, release: str, dropped: Sequence[ZxidRange] | None = None
-) -> Iterator[str]:
-    """Yield the conditions on the recording on which a search depends, or a plan that gives up only ``dropped``."""
-    if dropped is None:
-        dropped = [each for order in result.orders for each in order.dropped]
-    if any(not each.may_be_committed for each in dropped):
+def list_disk_assumptions(result: RestartResult, release: str, *, is_plan: bool = False) -> Iterator[str]:
+    """Yield the conditions on the recording on which a search depends, or a plan that this search has confirmed."""
+    # No plan relies on a guess that a transaction was not committed.
+    if not is_plan and any(not each.may_be_committed for each in result.unaccepted_drops):
         yield "no disk was restored"
         yield "no voter was removed"
     yield "no server served during or after collection"

@@ -73,3 +73,12 @@ def require_known_options(names: Iterable[str], known: Iterable[str]) -> None:
             flag, flags = format_flag(name), sorted(map(format_flag, known))
             hint = format_suggestion(flag, flags) or f"choose from {', '.join(flags)}"
             raise UsageError(f"unknown option '{flag}'", hint=hint)
+
+
+def parse_choice_name(value: object) -> str | None:
+    """Return the value of ``keep`` as text. A server's id may be given as a number."""
+    if value is None:
+        return None
+    if isinstance(value, bool) or not isinstance(value, str | int):
+        raise UsageError(f"--keep: expected one name, got {value!r}", hint="name one of the plan's choices")
+    return str(value)

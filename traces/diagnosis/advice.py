@@ -101,8 +101,7 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
     unseen = facts.unseen_tails if advice.kind is AdviceKind.START_PEER else ()
     advice = add_tails(advice, (*facts.tails, *unseen))
     if plan and plan.procedure:
-        needs_backup = bool(plan.procedure.loss.ranges) or _is_at_risk(outcome)
-        return replace(advice, needs_backup=needs_backup, start_order=plan.procedure.start_order)
+        return replace(advice, needs_backup=_is_at_risk(outcome), start_order=plan.procedure.start_order)
     if facts.has_lost_disk and not facts.is_serving:
         # No order is known that keeps a server without its data from deciding the election.
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
@@ -130,8 +129,6 @@ def _is_plan_the_action(
 ) -> bool:
     """Return whether the plan replaces a step. A restart remains only if the plan permits it at any time."""
     order = plan.procedure.start_order if plan.procedure else ()
-    if plan.procedure and plan.procedure.loss.ranges and keep_holders_stopped(outcome, facts.tails):
-        return False
     if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
         return True
     if step and step.changes_server:
@@ -353,9 +350,9 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     advice = replace(
         advice,
         needs_backup=True,
-        is_confirmed=not (procedure.loss.ranges or procedure.loss.torn or plan.has_earlier_loss),
+        is_confirmed=not (plan.choices or procedure.loss.torn or plan.has_earlier_loss),
     )
-    if procedure.changes_files:
+    if plan.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)
     order = procedure.start_order
     servers = tuple(sid for group in order for sid in group)

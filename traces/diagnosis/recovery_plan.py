@@ -73,7 +73,9 @@ def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:
     from zabcheck.traces.restart import planner, problem, search  # noqa: PLC0415 - slow to import
 
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf(), trees=outcome.replicas)
-    return planner.plan_recovery(ensemble, search.search_problem, lambda: shows_loss(outcome))
+    return planner.plan_recovery(
+        ensemble, search.search_problem, lambda: shows_loss(outcome), recording.kept_choice
+    )
 
 
 def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> RecoveryPlan:

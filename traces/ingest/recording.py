@@ -109,6 +109,7 @@ class OpenRecording:
     has_unfinished_copy: bool = False  # see `name_unfinished`
     earlier_archive: Archive | None = None
     warnings: tuple[str, ...] = ()  # the notes that every front end shows
+    kept_choice: str | None = None  # of the recovery plan, as named by the user
 
     @property
     def log_counts(self) -> dict[int, int]:

@@ -18,10 +18,13 @@ collect its values, which are then grouped by the first quorum.
 `abstraction`      the scope of the model ``restart``
 `problem`          the disks, and the input of each search
 `search`           the start orders in its outcomes
-`fates`            what a plan must keep, and what must not return
+`fates`            what a plan must keep, and what the operator must choose
 `planner`          the start order, repairs and copies that achieve this
 `steps`            those changes, with the servers' real paths
-`losses`           the znodes that they give up
+`losses`           the size of a tree, and its differences from another
+`histories`        the client writes that only one of two sources has, and which served last
+`choice_details`   those facts for each choice
+`choices`          the names of the choices, and the effect of the operator's
 `replay`           the disks after the steps
 `last_check`       whether those disks, in each permitted order, keep what they must
 =================  ==============================================================================

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH, EPOCH_FILES
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
-from zabcheck.traces.disks.unlinked import list_missed_writes
+from zabcheck.traces.disks.unlinked import has_other_history, have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.readers.disks.log_index import clip_runs
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
@@ -69,7 +70,6 @@ class Copies:
         }
         self.needed: list[Disk] = []  # they are from the last epoch, or no sound disk has their end
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
-        self.omitted: list[Disk] = []  # instead of `needed`, if an established epoch omits their end
         self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
         for copy in folders:
             self._classify(copy, disks, epochs)
@@ -89,37 +89,41 @@ class Copies:
         return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
-        ranges, epoch = Ranges([*disks, copy]), self.find_joined_epoch(copy)
-
-        def is_contradicted(disk: Disk) -> bool:
-            """Return whether a disk lacks writes of the copy that the ranges do not show."""
-            starts = (link for link in disk.links if get_counter(link.after) == 1)
-            if copy.shown_zxid > copy.last_zxid and any(
-                link.before < copy.shown_zxid < link.after for link in starts
-            ):
-                return True
-            is_unlinked = ranges.is_assumed(disk, copy.last_zxid) and copy.is_sound
-            return any(compare_logs([disk, copy])) or (is_unlinked and bool(list_missed_writes(copy, disk)))
-
-        end = {*ranges.list_history(copy)[-1:]}
-        holders = [
-            disk for disk in disks if end <= {*ranges.list_history(disk)} and not is_contradicted(disk)
-        ]
-        later = [disk for disk in disks if disk.is_whole and disk not in holders]
-        if not end or any((disk.repaired or disk).is_sound for disk in holders):
-            self.unlogged += [copy] * (copy.snapshot_end > self._newest)
-            self.needed += [copy] * (
-                copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
-            )
-        elif not holders and epochs.is_established_after(epoch, later) and not _continues_fork(copy, disks):
-            self.omitted.append(copy)
+        holders = list_holders(copy, disks)
+        is_empty = not get_counter(copy.covered_or_logged_zxid) and holders == [*disks]
+        if is_empty or any((disk.repaired or disk).is_sound for disk in holders):
+            if copy.snapshot_end > self._newest:
+                self.unlogged.append(copy)
+            if copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks):
+                self.needed.append(copy)
         else:
             self.needed.append(copy)
-            self.ahead += [copy] * (not holders)
+            if not holders:
+                self.ahead.append(copy)
 
 
-def _continues_fork(copy: Disk, disks: Sequence[Disk]) -> bool:
-    """Return whether a copy continues a disk whose log contradicts a later epoch's. That disk is a choice anyway."""
-    earlier = [disk for disk in disks if disk.runs and disk.current_epoch <= copy.current_epoch]
-    own = (disk for disk in earlier if not any(compare_logs([disk, copy])))
-    return any(any(compare_logs([disk, other])) for disk in own for other in disks if other not in earlier)
+def list_holders(copy: Disk, disks: Sequence[Disk]) -> list[Disk]:
+    """Return the disks whose history has the last transaction of a copy, and so all of them."""
+    ranges = Ranges([*disks, copy])
+    if not (end := {*ranges.list_history(copy)[-1:]}):
+        return [*disks]
+    return [
+        disk for disk in disks if end <= {*ranges.list_history(disk)} and not _is_contradicted(disk, copy)
+    ]
+
+
+def _is_contradicted(disk: Disk, copy: Disk) -> bool:
+    """Return whether a disk lacks writes of the copy, although its zxids include them."""
+    starts = (link for link in disk.links if get_counter(link.after) == 1)
+    has_unloaded_records = copy.shown_zxid > copy.last_zxid
+    if has_unloaded_records and any(link.before < copy.shown_zxid < link.after for link in starts):
+        return True
+    if any(compare_logs([disk, copy])):
+        return True
+    end = copy.covered_or_logged_zxid
+    is_linked = all(clip_runs(each.runs, end, end) for each in (disk, copy))
+    if is_linked or not (copy.is_sound and (disk.repaired or disk).is_sound):
+        return False
+    # Zxids repeat after a reset or a restore. Without a common record, only the trees show that.
+    is_other_life = has_other_history(copy, disk) and not have_same_beginning(copy, disk)
+    return is_other_life or bool(list_missed_writes(copy, disk))

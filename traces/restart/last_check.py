@@ -1,66 +1,78 @@
 """The last check of a plan: applies its steps, searches the start orders that they permit, and compares the result.
 
-It reads only the steps and the loss that they name. With the planner it shares the account of the disks, the search,
-the rules in `fates`, and the list of `sources`. So it misses a loss that only an unlisted source would avoid.
+It reads only the steps, the loss that they name, and every supplied disk and copy. With the planner it shares the
+account of the disks, the comparison of their trees, and the search. It uses no fate, no list of sources, and no
+classification of the copies.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
+from zabcheck.traces.restart.doubts import compare_logs
+from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.restart.replay import Hosts, RejectedPlanError, require
-from zabcheck.traces.restart.search import select_ranges
 from zabcheck.traces.results.plan import StepKind
 from zabcheck.traces.results.restart import MISSING_DATA_DOUBTS, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Sequence
 
-    from zabcheck.model.transaction import Txn
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
     from zabcheck.traces.results.plan import Procedure, RecoveryPlan
-    from zabcheck.traces.results.restart import RestartResult, StartOrder
+    from zabcheck.traces.results.restart import RestartResult, ZxidRange
 
 
 def check_plan(
-    plan: RecoveryPlan,
-    ensemble: StoppedEnsemble,
-    search: Callable[[RestartProblem], RestartResult],
-    shows_loss: Callable[[], bool],
+    plan: RecoveryPlan, ensemble: StoppedEnsemble, search: Callable[[RestartProblem], RestartResult]
 ) -> str:
-    """Return the first rule that some procedure of the plan breaks, or ``""``."""
+    """Return the first rule that some procedure of the plan breaks, or ``""``. The operator has made no choice yet."""
     try:
-        for procedure in filter(None, (plan.procedure, plan.alternative, *plan.choices)):
+        checks = []
+        for procedure in plan.procedures:
             problem = ensemble.build_problem(Hosts(ensemble).apply(procedure.steps), has_copies=True)
-            fates = decide_fates(ensemble, problem, shows_loss)
-            _Check(plan, procedure, ensemble, problem, fates).run(search(problem))
+            checks.append(_Check(plan, procedure, ensemble, problem))
+            checks[-1].run(search(problem))
+        usable = (*ensemble.repaired.values(), *ensemble.copies.folders) if checks else ()
+        for disk in (each for each in usable if each.is_sound):
+            require(any(check.keeps(disk) for check in checks), "lose what other steps keep")
     except RejectedPlanError as error:
         return str(error)
     return ""
 
 
+def _are_named(zxids: Iterable[int], ranges: Sequence[ZxidRange]) -> bool:
+    return all(any(each.first <= zxid <= each.last for each in ranges) for zxid in zxids)
+
+
 class _Check:
     def __init__(
-        self,
-        plan: RecoveryPlan,
-        procedure: Procedure,
-        ensemble: StoppedEnsemble,
-        problem: RestartProblem,
-        fates: dict[Txn, Fate],
+        self, plan: RecoveryPlan, procedure: Procedure, ensemble: StoppedEnsemble, problem: RestartProblem
     ) -> None:
         self._plan, self._procedure, self._loss = plan, procedure, procedure.loss
-        self._ensemble, self._problem, self._fates = ensemble, problem, fates
+        self._ensemble, self._problem = ensemble, problem
+        # The operator gets these steps only by naming them.
+        self._is_chosen = procedure not in plan.advised_procedures
+        self._supplied = [disk.repaired or disk for disk in (*ensemble.supplied, *ensemble.copies.folders)]
+        self._starting = ensemble.list_starting(problem.disks)
+        ranges = Ranges(disks := [*self._supplied, *self._starting])
+        last_zxids = {span.txn: span.last for span in ranges.spans}
+        # Each range of transactions is represented by its last zxid.
+        self._histories = {disk: {last_zxids[txn] for txn in ranges.list_history(disk)} for disk in disks}
+        self._leaders: set[Disk] = set()
 
-    def _select(self, *fates: Fate) -> set[Txn]:
-        return {txn for txn, fate in self._fates.items() if fate in fates}
+    def keeps(self, disk: Disk) -> bool:
+        """Return whether the ensemble has all transactions of a supplied disk after these steps."""
+        return all(
+            self._histories[disk] <= self._histories[leader] and not any(compare_logs([leader, disk]))
+            for leader in self._leaders
+        )
 
     def run(self, result: RestartResult) -> None:
         ensemble, steps, groups = self._ensemble, self._procedure.steps, self._procedure.start_order
-        starting = ensemble.list_starting(self._problem.disks)
         started = sorted(sid for group in groups for sid in group)
-        require(started and started == [disk.server for disk in starting], "start the wrong servers")
+        require(started and started == [disk.server for disk in self._starting], "start the wrong servers")
         kinds = [step.kind for step in steps]
         require(kinds[0] is StepKind.BACK_UP, "make no backup")
         require(
@@ -71,7 +83,7 @@ class _Check:
             is_fallback = doubt.kind in MISSING_DATA_DOUBTS and self._loss.after is not None
             is_named = is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
             require(is_named and self._plan.choices, f"leave the doubt '{doubt.kind}'")
-        for disk in starting:
+        for disk in self._starting:
             self._compare_tree(disk)
         orders = [order for order in result.orders if {*order.first} <= {*groups[0]}]
         require(orders, "do not start a quorum first")
@@ -80,36 +92,50 @@ class _Check:
             require(not order.stranded, "can leave a server unable to join")
             accepted = max(self._problem.disks[sid].accepted_epoch for sid in order.first)
             require(accepted >= ensemble.last_epoch, f"let epoch {accepted + 1} be used again")
-            self._compare_transactions(order)
+            require(order.is_certain, "leave to chance which transactions remain")
+            self._leaders |= {self._problem.disks[sid] for sid in order.leaders}
+        require(
+            not ensemble.unlogged_zxid or self._loss.after is not None,
+            "keep only a part of the writes in a fuzzy snapshot without saying so",
+        )
+        for leader in self._leaders:
+            self._check_losses(leader)
+            self._check_revivals(leader)
 
     def _compare_tree(self, disk: Disk) -> None:
         """Any server may lead later, so each must load a tree that all supplied data confirms."""
-        wrong = {each.snapshot for each in self._ensemble.at_stake if each.recovery.damage} - {None}
+        wrong = {each.snapshot for each in self._supplied if each.recovery.damage} - {None}
         require(disk.is_sound and disk.snapshot not in wrong, f"start server {disk.server} with a wrong tree")
         if not (self._plan.choices and self._loss.is_other_history):
             require(not self._ensemble.list_rivals(disk), "give up the tree of a disk without naming it")
 
-    def _compare_transactions(self, order: StartOrder) -> None:
-        ranges, histories, choices = self._problem.ranges, self._problem.histories, self._plan.choices
-        dropped = select_ranges(ranges, order.dropped)
-        kept = ranges.keys() - dropped
-        require(order.is_certain, "leave to chance which transactions remain")
-        require(kept.isdisjoint(self._select(Fate.DISCARDED)), "bring back a discarded transaction")
-        require(choices or not self._select(*UNDECIDED), "decide what the operator must choose")
-        require(choices or kept >= self._select(Fate.KEPT), "lose a transaction that a disk has")
-        require(dropped <= select_ranges(ranges, self._loss.ranges), "lose a transaction without naming it")
-        revived = kept & self._select(*OMITTED)
-        require(
-            revived <= select_ranges(ranges, self._loss.revived),
-            "keep an omitted transaction without naming it",
-        )
-        # A choice must not lose what another source keeps at no cost. The first must also keep the copies.
-        wanted = self._select(Fate.KEPT, *[Fate.ONLY_IN_COPY] * (self._procedure in choices[:1]))
-        leader = self._problem.disks[order.leaders[0]]
-        require(
-            not self._ensemble.unlogged_zxid or self._loss.after is not None,
-            "keep only a part of the writes in a fuzzy snapshot without saying so",
-        )
-        for source in self._ensemble.sources:
-            has_more = kept < (histories[source] & ranges.keys()) <= kept | wanted
-            require(not has_more or self._ensemble.are_rivals(leader, source), "lose what other steps keep")
+    def _check_losses(self, leader: Disk) -> None:
+        kept = self._histories[leader]
+        for disk in self._supplied:
+            lost = self._histories[disk] - kept
+            is_other_history = any(compare_logs([leader, disk]))
+            # A fallback may also drop the records of a disk that no server loads whole.
+            may_lose = self._is_chosen or (self._plan.choices and not disk.is_sound)
+            require(may_lose or not (lost or is_other_history), "lose a transaction that a disk has")
+            require(_are_named(lost, self._loss.ranges), "lose a transaction without naming it")
+            require(
+                self._loss.is_other_history or not is_other_history, "give up a history without naming it"
+            )
+        if self._plan.choices:
+            require(all(self._histories[disk] <= kept for disk in self._starting), "leave a loss to a TRUNC")
+
+    def _check_revivals(self, leader: Disk) -> None:
+        """Check each kept transaction that no disk has, or that a disk lacks whose epoch is later than any holder's."""
+        copies, revived = self._ensemble.copies, set()
+        for zxid in self._histories[leader]:
+            holders = [disk for disk in self._supplied if zxid in self._histories[disk]]
+            epoch = max(map(copies.find_joined_epoch, holders), default=0)
+            others = (disk for disk in self._supplied if disk.is_whole and disk not in holders)
+            if any(disk.current_epoch > epoch for disk in others):
+                revived.add(zxid)
+            is_only_in_copies = all(disk in copies.folders for disk in holders)
+            require(
+                self._plan.choices or not is_only_in_copies, "restore a copy that the operator has not chosen"
+            )
+        require(self._is_chosen or not revived, "bring back a transaction that a later epoch omits")
+        require(_are_named(revived, self._loss.revived), "keep an omitted transaction without naming it")

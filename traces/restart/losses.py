@@ -4,17 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats import transactions
 from zabcheck.formats.data_tree import get_parent_path
-from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
-from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator
 
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.results.restart import ZxidRange
 
 
 def count_znodes(disk: Disk, release: str) -> tuple[int, int]:
@@ -30,29 +26,6 @@ def count_znodes(disk: Disk, release: str) -> tuple[int, int]:
     # ``srvr`` counts the root twice and, after 3.4, ``/zookeeper/config``.
     unstored = 1 if release.startswith("3.4.") else 2
     return len(tree) + unstored, len(lasting) + unstored
-
-
-def list_changed_paths(ranges: Sequence[ZxidRange], disks: Sequence[Disk]) -> Iterator[str]:
-    """Yield the znodes that the transactions changed. Where no log has them all, the holders' trees show some."""
-    unlogged = []
-    for each in ranges:
-        logged = (clip_runs(disk.runs, each.first, each.last) for disk in disks)
-        for _, payload in read_segments(segments := max(logged, key=_count_records)):
-            report_progress("planning the recovery")
-            txn = transactions.decode_txn(payload, "a transaction")
-            yield from transactions.list_changed_paths(txn.effective_operations)
-        if _count_records(segments) < each.count or not each.is_count_exact:
-            unlogged.append(each)
-    for disk in disks:
-        if held := [each for each in unlogged if disk.server in each.holders]:
-            for path, node in sorted(disk.build_tree().items()):
-                zxid = unpack_node(node).stat.mzxid
-                if any(each.first <= zxid <= each.last for each in held):
-                    yield path
-
-
-def _count_records(segments: Iterable[LogSegment]) -> int:
-    return sum(each.last - each.first + 1 for each in segments)
 
 
 def list_other_znodes(kept: Disk, other: Disk) -> Iterator[str]:

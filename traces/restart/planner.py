@@ -1,8 +1,8 @@
 """Plans the recovery of a stopped ensemble. Both `validate` and ``check restart`` print this plan.
 
-A *source* is a sound disk, a copy, or a sound snapshot with the logs of another disk. If one source has exactly the
-transactions that `fates` demands, the plan makes every server serve it: by a start order if that suffices, and else by
-replacing as few disks as possible. Otherwise each source that has something of its own is a choice.
+A *source* is a sound disk, a copy, or a sound snapshot with the logs of another disk. If one source has every
+transaction, and `fates` leaves none to the operator, the plan makes every server serve it: by a start order if that
+suffices, and else by replacing as few disks as possible. Otherwise each source with a history of its own is a choice.
 
 The planner only proposes steps. No plan leaves this module unless `last_check` accepts it.
 """
@@ -12,18 +12,19 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, cached_property
-from itertools import chain, product
+from itertools import product
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
+from zabcheck.traces.restart.choice_details import ChoiceDescriber
+from zabcheck.traces.restart.choices import keep_choice, name_choices
 from zabcheck.traces.restart.doubts import compare_logs
-from zabcheck.traces.restart.fates import OMITTED, UNDECIDED, Fate, decide_fates
+from zabcheck.traces.restart.fates import UNDECIDED, Fate, decide_fates
 from zabcheck.traces.restart.last_check import check_plan
-from zabcheck.traces.restart.losses import list_changed_paths
-from zabcheck.traces.restart.lost_znodes import has_lost_znodes, list_lacking
+from zabcheck.traces.restart.lost_znodes import has_lost_znodes
 from zabcheck.traces.restart.search import cache_searches, select_ranges
 from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
@@ -38,7 +39,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
     from zabcheck.traces.results.restart import RestartResult, StartOrder
 
-MAX_PATHS = 10_000
 # The doubts that a copy may remove, or that a choice may accept. They ask nothing of the operator until that fails.
 DISK_DOUBTS = (
     DoubtKind.CANNOT_START,
@@ -58,19 +58,23 @@ def plan_recovery(
     ensemble: StoppedEnsemble,
     search: Callable[[RestartProblem], RestartResult],
     shows_loss: Callable[[], bool],
+    keep: str | None = None,
 ) -> RecoveryPlan:
     """Return the plan for an ensemble, after its what-if options.
 
     Args:
         ensemble: the disks.
         search: returns the start orders of a problem, or only its doubts if it cannot be searched.
-        shows_loss: whether the recording shows a lost commit. Any transaction may then be the last copy of one.
+        shows_loss: whether the recording shows a lost commit.
+        keep: the name of the operator's choice.
     """
     search, shows_loss = cache_searches(search), cache(shows_loss)
     plan = RecoveryPlan(search(ensemble.build_problem(ensemble.repaired)), ensemble.recording.members.release)
     try:
-        proposed = _Planner(ensemble, search, shows_loss).complete(plan)
-        fault = check_plan(proposed, ensemble, search, shows_loss)
+        planner = _Planner(ensemble, search, shows_loss)
+        plan = replace(plan, needs_choice=planner.has_undecided_ranges())
+        proposed = planner.complete(plan)
+        fault = check_plan(proposed, ensemble, search)
         plan = replace(plan, doubts=(Doubt(DoubtKind.REJECTED_PLAN, detail=fault),)) if fault else proposed
     except UnknownFoldersError as error:
         plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
@@ -78,7 +82,7 @@ def plan_recovery(
         plan = replace(plan, doubts=(Doubt(DoubtKind.UNFINISHED, detail=stop.reason),))
     except UnreadableError as error:
         plan = replace(plan, doubts=(Doubt(DoubtKind.UNREADABLE, detail=str(error)),))
-    return _redact(plan, ensemble.recording)
+    return keep_choice(name_choices(_redact(plan, ensemble.recording)), keep)
 
 
 def _redact(plan: RecoveryPlan, recording: OpenRecording) -> RecoveryPlan:
@@ -104,20 +108,20 @@ class _Planner:
 
     @cached_property
     def _fates(self) -> dict[Txn, Fate]:
-        return decide_fates(self._ensemble, self._problem, self._shows_loss)
+        return decide_fates(self._ensemble, self._problem)
+
+    def has_undecided_ranges(self) -> bool:
+        return any(fate in UNDECIDED for fate in self._fates.values())
 
     def complete(self, plan: RecoveryPlan) -> RecoveryPlan:
         ensemble = self._ensemble
         doubts = tuple(each for each in self._doubts if not self._may_be_removed(each))
         if any(each.kind not in MISSING_DATA_DOUBTS for each in doubts):
             return replace(plan, doubts=doubts)
-        plan = replace(
-            plan,
-            ignored_copies=tuple(ensemble.copies.folders[each] for each in ensemble.copies.omitted),
-            has_earlier_loss=self._problem.may_hide_records and self._shows_loss(),
-        )
+        plan = replace(plan, has_earlier_loss=self._problem.may_hide_records and self._shows_loss())
         sources = self._list_sources()
-        if len(sources) == 1 and self._is_undisputed(sources[0]):
+        is_undisputed = len(sources) == 1 and self._is_undisputed(sources[0])
+        if is_undisputed:
             procedures = self._list_procedures(sources[0], is_choice=False)
             if best := next(procedures, None):
                 plan = replace(plan, procedure=best)
@@ -127,11 +131,12 @@ class _Planner:
                         return replace(plan, alternative=next(together, None))
                 return plan
         choices = {}
-        for source in () if ensemble.first else sources:
+        for source in () if is_undisputed and ensemble.first else sources:
             if choice := next(self._list_procedures(source, is_choice=True), None):
                 choices[source] = choice
         if not choices:
             return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
+        choices = ChoiceDescriber(ensemble, self._problem, choices).describe_all()
         ranked = [
             choices[source]
             for source in sorted(choices, key=lambda each: self._rank_choice(each, choices[each]))
@@ -139,7 +144,10 @@ class _Planner:
         unseen = tuple(each for each in ranked[0].search.limitations if each.kind in MISSING_DATA_DOUBTS)
         folders = (ensemble.recording.find_folders(sid) for doubt in unseen for sid in doubt.servers)
         log_dirs = tuple(dict.fromkeys(format_path(each.logs) for each in folders if each))
-        return replace(plan, choices=tuple(ranked), doubts=unseen, log_dirs=log_dirs)
+        is_only_fallback = bool(unseen) and len(sources) == 1 and not ensemble.what_if.removes_data
+        return replace(
+            plan, choices=tuple(ranked), doubts=unseen, log_dirs=log_dirs, needs_choice=not is_only_fallback
+        )
 
     def _may_be_removed(self, doubt: Doubt) -> bool:
         is_unclear = doubt.kind is DoubtKind.UNREAD_FOLDER and self._unclear.issuperset(doubt.servers)
@@ -162,8 +170,8 @@ class _Planner:
         return {txn for txn in self._problem.histories[disk] if self._fates.get(txn) in fates}
 
     def _is_undisputed(self, source: Disk) -> bool:
-        needed = {txn for txn, fate in self._fates.items() if fate is not Fate.DISCARDED}
-        return self._select_held(source, Fate.KEPT) == needed and not self._ensemble.list_rivals(source)
+        has_all = self._select_held(source, Fate.KEPT) == self._fates.keys()
+        return has_all and not self._ensemble.list_rivals(source)
 
     def _list_sources(self) -> list[Disk]:
         """Return the sources, except for those that a better one includes. Of equals, prefer the likely leader."""
@@ -180,11 +188,7 @@ class _Planner:
                 disk.kind is DiskKind.REPAIRED,
             )
 
-        ranked = [
-            disk
-            for disk in sorted(self._ensemble.sources, key=rank)
-            if not self._select_held(disk, Fate.DISCARDED)
-        ]
+        ranked = sorted(self._ensemble.sources, key=rank)
         whole = [disk for disk in ranked if not any(self._exceeds(each, disk) for each in ranked)]
         return [
             disk
@@ -207,26 +211,28 @@ class _Planner:
         return self._has_history_of(better, disk) and not self._ensemble.are_rivals(better, disk)
 
     def _has_history_of(self, better: Disk, disk: Disk) -> bool:
-        """Return whether a disk offers no other transactions. Doing without all of an undecided fate is an offer."""
-        kept, own = (self._select_held(each, Fate.KEPT) for each in (better, disk))
-        is_without = any(
+        """Return whether a disk offers no other history. It does if it lacks only what the operator may give up."""
+        held, own = (self._select_held(each, *Fate) for each in (better, disk))
+        if not own <= held:
+            return False
+        if own == held or self._select_held(better, Fate.KEPT) - own:
+            return True
+        lacks_all_of_a_fate = any(
             self._select_held(better, fate) and not self._select_held(disk, fate) for fate in UNDECIDED
         )
-        return self._select_held(disk, *Fate) <= self._select_held(better, *Fate) and not (
-            is_without and own == kept
-        )
+        return not (lacks_all_of_a_fate or disk.current_epoch > better.current_epoch)
 
     def _rank_choice(self, source: Disk, choice: Procedure) -> tuple[int, ...]:
-        """Put first a copy that continues all disks, and then the smallest loss, unless a discarded write returns."""
+        """Put first a copy that continues all disks, and then the smallest loss, unless a tree is probably wrong."""
         trees, is_disk = self._ensemble.replicas, source.is_as_found
         has_write = is_disk and any(
             each.has_discarded_write for each in trees.replicas if each.server == source.server
         )
         has_write = has_write or self._may_replay_superseded(source)
-        lost = sum(each.count for each in choice.loss.ranges if each.may_be_committed)
+        lost = sum(each.count for each in choice.loss.ranges)
         return (
             -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),
-            has_write or bool(self._select_held(source, Fate.PROBABLY_DISCARDED)),
+            has_write,
             max(lost, choice.loss.path_count),
             is_disk and source.server in trees.odd_servers,
         )
@@ -267,7 +273,7 @@ class _Planner:
             unusable | others,
         ]
         yield from dict.fromkeys(
-            tuple(sorted(each)) for each in groups[: 1 if self._ensemble.first else None]
+            tuple(sorted(each)) for each in groups[: 1 if self._ensemble.first and not is_choice else None]
         )
 
     def _list_procedures(self, source: Disk, *, is_choice: bool) -> Iterator[Procedure]:
@@ -292,7 +298,7 @@ class _Planner:
             ]:
                 raise StopSearch(unfinished[0].detail)
             first = None if self._doubts else self._choose_first(source, problem, result)
-            if first is None or (first and is_choice):
+            if first is None or (is_choice and first != ensemble.first):
                 continue
             uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
             yield Procedure(
@@ -349,7 +355,7 @@ class _Planner:
             for each in (*rivals, *ensemble.sources, *unloaded)
             if get_epoch(each.last_zxid) > kept.current_epoch
         ]
-        revived = self._select_held(kept, *OMITTED).union(
+        revived = self._select_held(kept, Fate.OMITTED).union(
             *(
                 held - self._problem.histories[each]
                 for each in later
@@ -363,17 +369,9 @@ class _Planner:
         return revived or (held if any(unlinked) else set())
 
     def _describe_loss(self, kept: Disk, result: RestartResult) -> Loss:
-        ensemble, ranges, held = self._ensemble, self._problem.ranges, self._problem.histories[kept]
-        dropped = [
-            replace(each, may_be_committed=self._fates[txn] is not Fate.DISCARDED)
-            for txn, each in ranges.items()
-            if txn not in held
-        ]
-        rivals = ensemble.list_rivals(kept)
-        others = (ensemble.trees.list_other_znodes(kept, each) for each in rivals)
-        found = chain(*others, list_changed_paths(dropped, ensemble.at_stake))
-        paths = list(dict.fromkeys(found))
-        extra = sorted({path for each in rivals if not paths for path in list_lacking(each, kept)})
+        """Return the transactions that a source lacks or revives. `ChoiceDescriber` adds the writes and the znodes."""
+        ranges, held = self._problem.ranges, self._problem.histories[kept]
+        rivals = self._ensemble.list_rivals(kept)
         lacks_logs = any(each.kind in MISSING_DATA_DOUBTS for each in result.limitations)
         torn = {
             disk.server
@@ -381,12 +379,9 @@ class _Planner:
             if disk.cut and disk.last_zxid >= kept.last_zxid
         }
         return Loss(
-            tuple(dropped),
-            tuple(map(ensemble.recording.redact_znode_path, paths[:MAX_PATHS])),
-            len(paths),
+            tuple(replace(each, may_be_committed=True) for txn, each in ranges.items() if txn not in held),
             is_other_history=bool(rivals),
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
             revived=tuple(ranges[txn] for txn in sorted(self._select_revived(kept, rivals))),
-            extra_paths=tuple(map(ensemble.recording.redact_znode_path, extra[:MAX_PATHS])),
         )

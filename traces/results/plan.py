@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.restart import START_ONLY_DOUBTS, DiskKind
@@ -13,6 +14,12 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Hex
     from zabcheck.traces.results.restart import Doubt, RestartResult, ZxidRange
+
+
+def name_folder(path: str) -> str:
+    """Return the name that tells the folder of a copy from its server's other folders."""
+    folder = PurePosixPath(path)
+    return folder.parent.name if folder.name == "version-2" else folder.name
 
 
 class StepKind(StrEnum):
@@ -60,6 +67,16 @@ class Operation:
 
 
 @dataclass(frozen=True)
+class GivenUpFolder:
+    """A folder that no server reads after a choice. While a recording has it, zabcheck asks for that choice again."""
+
+    server: int
+    path: str
+    is_copy: bool = False
+    """Whether `path` is that of a copy in the recording. Otherwise the steps create it on the server."""
+
+
+@dataclass(frozen=True)
 class Step:
     """A step on some servers. Those of one `StepKind.START` may start in any order, or together."""
 
@@ -71,6 +88,34 @@ class Step:
     """For `StepKind.VERIFY`: the size of the tree before sessions expire and clients write."""
     min_znode_count: int | None = None
     """Its size once all sessions, containers and TTL znodes have expired."""
+    given_up_folders: tuple[GivenUpFolder, ...] = ()
+    """For the `StepKind.VERIFY` of a choice."""
+
+    def map_paths(self, convert: Callable[[str], str]) -> Step:
+        return replace(
+            self,
+            operations=tuple(each.map_paths(convert) for each in self.operations),
+            given_up_folders=tuple(replace(each, path=convert(each.path)) for each in self.given_up_folders),
+        )
+
+
+@dataclass(frozen=True)
+class ClientWrites:
+    """The requests that have created, changed or deleted znodes in one history, and that another history lacks."""
+
+    count: int = 0
+    """The number of those that a supplied log has."""
+    is_count_exact: bool = True
+    """False if there may be others."""
+    first_time: int | None = None
+    """Of the counted ones, in milliseconds since 1970 by the leader's clock."""
+    last_time: int | None = None
+    paths: tuple[str, ...] = ()
+    """The first znodes in which the two trees differ because of these writes."""
+
+    def __bool__(self) -> bool:
+        """Return whether there may be any."""
+        return bool(self.count or self.paths or not self.is_count_exact)
 
 
 @dataclass(frozen=True)
@@ -80,10 +125,10 @@ class Loss:
     ranges: tuple[ZxidRange, ...] = ()
     """The transactions that some disk has, and the ensemble may lack afterwards."""
     paths: tuple[str, ...] = ()
-    """The first znodes that those transactions changed, or that a disk with another history has in another state."""
+    """The first znodes of `given_up`."""
     path_count: int = 0
     is_other_history: bool = False
-    """Whether equal zxids have different data, so that only `paths` describes the loss."""
+    """Whether a supplied tree does not fit this history, so that `ranges` may not describe the whole loss."""
     torn: tuple[int, ...] = ()
     """The servers that lose a torn record which no disk has intact. It may have been acknowledged."""
     after: Hex | None = None
@@ -94,6 +139,9 @@ class Loss:
     """The transactions that a choice keeps, although a later epoch may have discarded them."""
     extra_paths: tuple[str, ...] = ()
     """If no znode is lost: the first ones that a choice keeps, although another tree lacks them."""
+    given_up: ClientWrites = ClientWrites()
+    brought_back: ClientWrites = ClientWrites()
+    """The writes that a choice has, although a later epoch or, if it keeps a copy, a disk lacks them."""
 
 
 @dataclass(frozen=True)
@@ -110,6 +158,19 @@ class Procedure:
     """The copy of `source` that is kept, if that is not its disk."""
     snapshot_source: int | None = None
     """The other server whose snapshot is combined with the logs of `source`."""
+    name: str = ""
+    """For a choice: the value of ``--keep`` that selects it."""
+    served_last: bool = False
+    """Whether the evidence shows that a choice continues the history that served last."""
+
+    @property
+    def znode_count(self) -> int:
+        return self.steps[-1].znode_count or 0
+
+    @property
+    def ignored_copies(self) -> tuple[str, ...]:
+        """The copies that a choice gives up."""
+        return tuple(each.path for each in self.steps[-1].given_up_folders if each.is_copy)
 
     @property
     def start_order(self) -> tuple[tuple[int, ...], ...]:
@@ -118,11 +179,8 @@ class Procedure:
         return tuple(filter(None, (*groups[:1], tuple(sid for group in groups[1:] for sid in group))))
 
     def map_paths(self, convert: Callable[[str], str]) -> Procedure:
-        steps = (
-            replace(step, operations=tuple(each.map_paths(convert) for each in step.operations))
-            for step in self.steps
-        )
-        return replace(self, steps=tuple(steps), folder=self.folder and convert(self.folder))
+        steps = tuple(step.map_paths(convert) for step in self.steps)
+        return replace(self, steps=steps, folder=self.folder and convert(self.folder))
 
     @property
     def changes_files(self) -> bool:
@@ -137,8 +195,9 @@ class RecoveryPlan:
     """The start orders if the disks are only repaired."""
     release: str
     procedure: Procedure | None = None
+    """The steps that need no choice, or those of the choice that is `kept`. There are none with `doubts`."""
     choices: tuple[Procedure, ...] = ()
-    """Each names its loss; the preferred one is first. With `doubts`, they do without the missing logs."""
+    """Each names its loss. Their order is no advice. With `doubts`, they do without the missing logs."""
     doubts: tuple[Doubt, ...] = ()
     """The reasons why the plan is withheld."""
     log_dirs: tuple[str, ...] = ()
@@ -146,9 +205,30 @@ class RecoveryPlan:
     alternative: Procedure | None = None
     """If `procedure` needs a start order: steps after which the servers may start together."""
     ignored_copies: tuple[str, ...] = ()
-    """The copies whose end a later established epoch omits."""
+    """The copies that the `chosen` procedure gives up."""
     has_earlier_loss: bool = False
     """Whether commits were lost that a disk may still have, although no server loads them."""
+    needs_choice: bool = False
+    """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices."""
+    kept: str | None = None
+    """The name of the choice that the operator has made."""
+
+    @property
+    def chosen(self) -> Procedure | None:
+        """The choice that is `kept`, or a fallback that leaves nothing to choose."""
+        if self.needs_choice:
+            return None
+        return next((each for each in self.choices if self.kept in (None, each.name)), None)
+
+    @property
+    def advised_procedures(self) -> tuple[Procedure, ...]:
+        """The steps that the operator may follow now."""
+        return tuple(filter(None, (self.procedure or self.chosen, self.alternative)))
+
+    @property
+    def procedures(self) -> tuple[Procedure, ...]:
+        """The `advised_procedures`, and then the other choices."""
+        return (*self.advised_procedures, *(each for each in self.choices if each is not self.chosen))
 
     def map_paths(self, convert: Callable[[str], str]) -> RecoveryPlan:
         """Return the plan with converted paths of files."""
@@ -167,13 +247,13 @@ class RecoveryPlan:
 
     @property
     def suspects_harm(self) -> bool:
-        """Whether every procedure gives up data, or a doubt leaves open that data is lost or wrong."""
-        return bool(self.choices) or any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
+        """Whether a choice is open, or a doubt leaves open that data is lost or wrong."""
+        return self.needs_choice or any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
 
     @property
     def is_urgent(self) -> bool:
         """Whether a start without the plan may fail, do harm, or drop what it could keep."""
-        if self.ignored_copies or (self.procedure and self.procedure.start_order[1:]):
+        if self.needs_choice or (self.procedure and self.procedure.start_order[1:]):
             return True
         is_suspect = any(disk.kind not in (DiskKind.INTACT, DiskKind.MISSING) for disk in self.restart.disks)
         return self.changes_files or self.restart.is_harmful or (is_suspect and bool(self.doubts))

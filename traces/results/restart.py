@@ -137,6 +137,7 @@ class DoubtKind(StrEnum):
     LATER_LOG = "later log"
     UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
+    OPEN_CHOICE = "open choice"
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
     HARMFUL_ORDER = "harmful order"
@@ -208,6 +209,18 @@ class RestartResult:
     """The servers that start, although the recording has no directory of them."""
     has_leader_mismatch: bool = False
     """Whether the search has accepted a mismatch that `DigestMismatch.may_be_leaders`."""
+    accepted: tuple[ZxidRange, ...] = ()
+    """The transactions that the operator has chosen to give up."""
+
+    @property
+    def unaccepted_drops(self) -> tuple[ZxidRange, ...]:
+        """The transactions that some order drops, apart from the `accepted` ones."""
+
+        def is_accepted(zxid: int) -> bool:
+            return any(each.first <= zxid <= each.last for each in self.accepted)
+
+        dropped = (each for order in self.orders for each in order.dropped)
+        return tuple(each for each in dropped if not (is_accepted(each.first) and is_accepted(each.last)))
 
     @property
     def is_harmful(self) -> bool:

@@ -22,10 +22,11 @@ from zabcheck.checker.result import append_remarks
 from zabcheck.checker.run import check, run_query
 from zabcheck.model import RESTART_INPUTS
 from zabcheck.model.zookeeper.catalog.versions import resolve_release
-from zabcheck.option_parsing import as_tuple, require_known_options
+from zabcheck.option_parsing import as_tuple, parse_choice_name, require_known_options
 from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
 from zabcheck.reports.text.restart import describe_doubts, list_disk_assumptions, list_search_assumptions
 from zabcheck.traces.ingest.opening import open_recording
+from zabcheck.traces.restart.choices import accept_choice
 from zabcheck.traces.restart.disks import WhatIf
 from zabcheck.traces.restart.planner import plan_recovery
 from zabcheck.traces.restart.problem import StoppedEnsemble
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from zabcheck.conformance.builds.disk_loader import JarBuild
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.restart.problem import RestartProblem
+    from zabcheck.traces.results.plan import RecoveryPlan
     from zabcheck.traces.results.restart import RestartResult
 
 
@@ -52,6 +54,8 @@ class RestartQuery(Query):
     problem: RestartProblem = field(kw_only=True)
     inputs: Mapping[str, str] = field(kw_only=True)
     """The options of `RESTART_INPUTS` that were given, in the form in which a result stores them."""
+    plan: RecoveryPlan | None = field(default=None, kw_only=True)
+    """With ``keep``: the plan, whose choice decides what a start may drop."""
 
     @property
     def chosen(self) -> dict[str, Any]:
@@ -71,7 +75,7 @@ def prepare_restart_query(
             hint="use `zabcheck check restart --from RECORDING`; `--from lost-volume` is a bundled example",
         )
     sids = {name: _parse_servers(name, scope.get(name)) for name in ("down", "wipe", "repair", "first")}
-    backups = _parse_backups(scope.get("restore"))
+    backups, keep = _parse_backups(scope.get("restore")), parse_choice_name(scope.get("keep"))
     build_query(model, bounds, options, variant)  # reports invalid options before any file is read
     build = _open_build(scope)
     recording = open_recording(
@@ -87,9 +91,21 @@ def prepare_restart_query(
         sids["first"],
         real_build=build,
     )
-    problem = ensemble.build_problem(ensemble.disks)
-    query = build_query(model, {**bounds, **problem.bounds}, options, variant)
-    lists = {**sids, "restore": [f"{sid}={path}" for sid, path in backups.items()]}
+    problem, plan = ensemble.build_problem(ensemble.disks), None
+    query = replace(
+        build_query(model, {**bounds, **problem.bounds}, options, variant), given=frozenset(bounds)
+    )
+    if keep is not None:
+        search = partial(_search_other_disks, query, None)
+        plan = plan_recovery(ensemble, search, partial(_shows_loss, ensemble, query), keep)
+        if plan.chosen:
+            problem = accept_choice(ensemble, plan.chosen)
+            query = build_query(model, {**bounds, **problem.bounds}, options, variant)
+    lists = {
+        **sids,
+        "restore": [f"{sid}={path}" for sid, path in backups.items()],
+        "keep": [keep] if keep else [],
+    }
     inputs = {"recording": files["recording"]} | {
         name: ",".join(map(str, v)) for name, v in lists.items() if v
     }
@@ -103,6 +119,7 @@ def prepare_restart_query(
         ensemble=ensemble,
         problem=problem,
         inputs=inputs,
+        plan=plan,
     )
 
 
@@ -185,7 +202,7 @@ def _read_backup(sid: int, path: str) -> Sequence[Source]:
 
 def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     """Search the start orders, if the recording allows it. A doubt turns a pass into an incomplete result."""
-    restart, shows_loss = query.problem.result, cache(partial(_shows_loss, query))
+    restart, shows_loss = query.problem.result, cache(partial(_shows_loss, query.ensemble, query))
     options = replace(query.options, all_violations=True, cache=False)
     if query.problem.can_search:
         search = run_query(replace(query, options=options), engine)
@@ -196,22 +213,14 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         search = append_remarks(search, *query.remarks, *query.warning_remarks, *query.gap_remarks)
 
     def search_changed(problem: RestartProblem, as_given: RestartResult = restart) -> RestartResult:
-        """Search other disks within the same bounds and limits."""
-        if not problem.can_search:
-            return problem.result
-        if (problem.bounds, problem.result) == (query.problem.bounds, query.problem.result):
-            return as_given
-        scope = query.model.scope(
-            **{name: getattr(query.scope, name) for name in query.given} | {**problem.bounds}
-        )
-        others = replace(options, checkpoint=None, resume=None, witness=None)
-        return summarize_search(
-            problem, scope, check(query.model, scope, others, engine=engine, variant=query.variants)
-        )
+        is_as_given = (problem.bounds, problem.result) == (query.problem.bounds, query.problem.result)
+        return as_given if is_as_given else _search_other_disks(query, engine, problem)
 
-    plan = plan_recovery(query.ensemble, search_changed, shows_loss)
-    may_drop = restart.uncompared or any(order.dropped for order in restart.orders)
-    if not restart.is_harmful and may_drop and shows_loss():
+    plan = query.plan or plan_recovery(query.ensemble, search_changed, shows_loss)
+    may_drop = restart.uncompared or restart.unaccepted_drops
+    if plan.needs_choice:
+        restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.OPEN_CHOICE)))
+    elif not restart.is_harmful and may_drop and shows_loss():
         restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
         reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart.limitations, restart.disks))
@@ -232,8 +241,23 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     )
 
 
-def _shows_loss(query: RestartQuery) -> bool:
+def _search_other_disks(query: Query, engine: str | None, problem: RestartProblem) -> RestartResult:
+    """Search other disks within the bounds and limits of a query."""
+    if not problem.can_search:
+        return problem.result
+    scope = query.model.scope(
+        **{name: getattr(query.scope, name) for name in query.given} | {**problem.bounds}
+    )
+    options = replace(
+        query.options, all_violations=True, cache=False, checkpoint=None, resume=None, witness=None
+    )
+    return summarize_search(
+        problem, scope, check(query.model, scope, options, engine=engine, variant=query.variants)
+    )
+
+
+def _shows_loss(ensemble: StoppedEnsemble, query: Query) -> bool:
     from zabcheck.traces.diagnosis.recovery_plan import shows_loss  # noqa: PLC0415 - slow to import
     from zabcheck.traces.validate import validate_recording  # noqa: PLC0415 - as above
 
-    return shows_loss(validate_recording(query.ensemble.recording, query.options.limits))
+    return shows_loss(validate_recording(ensemble.recording, query.options.limits))

@@ -52,6 +52,10 @@ RESTART_OPTIONS = {
         "what if this server's files are repaired, as in the plan?",
     ),
     "first": ("--first N...", "check only the order in which these servers start first, and show its trace"),
+    "keep": (
+        "--keep NAME",
+        "make this choice of the plan: accept the loss that it names, and print its steps",
+    ),
     "quorum": ("--quorum FILE", "the zoo.cfg with which all servers start (default: those in the recording)"),
     "jars": ("--jars DIR", "let the ZooKeeper build in DIR load a temporary copy of each disk (needs Java)"),
     "jvm_flags": (

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 LIMIT_OPTIONS = ("max_states", "max_seconds", "max_memory")
 # The marker's options without a model, which are arguments of `validate`.
-RECORDING_OPTIONS = ("release", "config", "consistency", "initial", "complete_history")
+RECORDING_OPTIONS = ("release", "config", "consistency", "initial", "complete_history", "keep")
 # The marker's options for a trace of a model, besides the model's bounds.
 MODEL_OPTIONS = ("model", "variant", "bug", "unlogged", "logged", "clock_skew", *LIMIT_OPTIONS)
 

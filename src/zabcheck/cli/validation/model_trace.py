@@ -28,6 +28,7 @@ ENSEMBLE_ONLY_OPTIONS: dict[str, Any] = {
     "consistency": None,
     "initial": None,
     "complete_history": False,
+    "keep": None,
 }
 
 

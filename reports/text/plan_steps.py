@@ -1,0 +1,127 @@
+"""The numbered steps of a recovery plan, each with its commands."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from zabcheck.reports.text.advice import format_servers
+from zabcheck.reports.text.choices import describe_settlement
+from zabcheck.reports.text.load_faults import format_paths
+from zabcheck.reports.text.plan_commands import list_commands
+from zabcheck.traces.results.plan import StepKind
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from zabcheck.traces.results.plan import Operation, Step
+
+
+class StepText(NamedTuple):
+    """A step as an imperative in lower case, and the commands or copies that it consists of."""
+
+    sentence: str
+    lines: Sequence[tuple[str, str]] = ()  # (the servers, unless they are all those of the step; the line)
+
+    def __str__(self) -> str:
+        lines = (f"{prefix}`{line}`" for prefix, line in self.lines)
+        return f"{self.sentence}: {', '.join(lines)}" if self.lines else self.sentence
+
+
+def describe_steps(steps: Sequence[Step]) -> list[StepText]:
+    starts = [step for step in steps if step.kind is StepKind.START]
+    started = {sid for step in starts for sid in step.servers}
+    is_alone = len(steps[0].servers) == 1
+
+    def describe(step: Step) -> StepText:
+        servers = "the server" if is_alone else format_servers(step.servers)
+        if step.kind is StepKind.BACK_UP:
+            return StepText(_describe_backup(step, is_alone=is_alone))
+        if step.kind is StepKind.VERIFY:
+            result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
+            count = f"Node count: {step.znode_count:,}"
+            if step.min_znode_count not in (None, step.znode_count):
+                count += f", or at least {step.min_znode_count:,} after ephemerals expire"
+            sentence = f"wait until `echo srvr | nc HOST PORT` shows {result} {count}"
+            if step.given_up_folders:
+                sentence += f"; once your applications work, {describe_settlement(step.given_up_folders)}"
+            return StepText(sentence)
+        if step.kind is not StepKind.START:
+            return _describe_change(step, servers)
+        if step is not starts[0]:
+            return StepText(f"when srvr shows a Mode on each started server, start {servers}")
+        stopped = sorted({*steps[0].servers} - started)
+        order = ", and no other yet" if starts[1:] else ", in any order" * (len(step.servers) > 1)
+        return StepText(
+            f"start {servers}{order}" + f"; keep {format_servers(stopped)} stopped" * bool(stopped)
+        )
+
+    return [describe(step) for step in steps]
+
+
+def _describe_backup(step: Step, *, is_alone: bool) -> str:
+    paths = [each.path for each in step.operations]
+    is_uniform = {*Counter(paths).values()} == {len(step.servers)} and "." not in paths
+    folders = format_paths([*dict.fromkeys(paths)]) if is_uniform else "dataDir and dataLogDir"
+    relative = "; paths start at the working directory of ZooKeeper" * any(path[0] != "/" for path in paths)
+    if is_alone:
+        return f"stop the server, keep it stopped, and back up {folders}{relative}"
+    return f"stop all servers, keep them stopped, and back up {folders} on each{relative}"
+
+
+def _summarize_change(step: Step, servers: str) -> str:
+    operations = step.operations
+    if step.kind is StepKind.TRUNCATE:
+        is_copy = any(each.is_partial for each in operations)
+        return f"on {servers}, cut off the {'repeated or damaged records' if is_copy else 'torn last record'}"
+    if step.kind is StepKind.MOVE_FILES:
+        parts = {
+            "move the faulty files out of version-2": any(each.files for each in operations),
+            "raise acceptedEpoch, so that no epoch is used twice": any(
+                each.accepted_epoch for each in operations
+            ),
+        }
+        return f"on {servers}, {', and '.join(filter(parts.get, parts))}"
+    if step.kind is StepKind.SET_ASIDE and any(each.checksum for each in operations):
+        return f"on {servers}{' in turn' * (len(step.servers) > 1)}, verify the copy and use it; stop if this fails"
+    if step.kind is StepKind.SET_ASIDE:
+        return f"on {servers}, set the data aside"
+    if operations[0].archive:
+        return "on this machine, unpack the backup"
+    origin = "this machine" if step.source is None else f"server {step.source}"
+    is_compressed = any(
+        name.startswith("log.") and name.endswith(".gz") for each in operations for name in each.files
+    )
+    return (
+        f"copy from {origin} to {servers}, with the same file owner"
+        + ", and decompress log.*.gz" * is_compressed
+    )
+
+
+def _describe_change(step: Step, servers: str) -> StepText:
+    sids_by_line: dict[str, set[int]] = defaultdict(set)
+    for operation, command in zip(step.operations, list_commands(step), strict=True):
+        sids_by_line[command or _describe_copy(operation, step)].add(operation.server)
+    lines = [
+        (f"{format_servers(sorted(sids))}: " * (len(sids) < len(step.servers)), line)
+        for line, sids in sids_by_line.items()
+    ]
+    return StepText(_summarize_change(step, servers), lines)
+
+
+def _describe_copy(operation: Operation, step: Step) -> str:
+    """Return the source and the target. If a folder is split between two targets, say which files go there."""
+    path, target = shlex.quote(operation.path), shlex.quote(operation.target or "")
+    if not operation.files:
+        return f"no file to {target}, but create it"
+    if operation.is_partial:
+        return f"only {shlex.join(operation.files)} in {path} to {target}"
+    parts = [
+        each
+        for each in step.operations
+        if each.files and (each.server, each.path) == (operation.server, operation.path)
+    ]
+    if len(parts) > 1:
+        return f"{'' if operation.files[0].startswith('log.') else 'all but '}log.* in {path} to {target}"
+    return f"{path}/* to {target}"

@@ -1,0 +1,118 @@
+"""Adds to each choice what the operator decides by: its client writes, its folders, and whether it served last."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import islice
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+
+from zabcheck.traces.ingest.settings import DATA_FOLDER
+from zabcheck.traces.restart.copies import list_holders
+from zabcheck.traces.restart.histories import HistoryComparer, OwnWrites
+from zabcheck.traces.restart.lost_znodes import list_lacking
+from zabcheck.traces.results.plan import ClientWrites, GivenUpFolder, StepKind
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+    from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
+    from zabcheck.traces.results.plan import Procedure
+
+MAX_PATHS = 10_000
+
+
+class ChoiceDescriber:
+    """Compares the source of each choice with the other supplied data."""
+
+    def __init__(
+        self, ensemble: StoppedEnsemble, problem: RestartProblem, choices: Mapping[Disk, Procedure]
+    ) -> None:
+        self._ensemble, self._histories, self._choices = ensemble, problem.histories, choices
+        self._comparer = HistoryComparer(ensemble, problem)
+        self._copies = [source for source, choice in choices.items() if choice.folder]
+
+    def describe_all(self) -> dict[Disk, Procedure]:
+        return {source: self._describe(source, choice) for source, choice in self._choices.items()}
+
+    def _describe(self, kept: Disk, choice: Procedure) -> Procedure:
+        given_up, brought_back = OwnWrites(), OwnWrites()
+        for holder in self._list_holders():
+            given_up.update(self._comparer.find_own_writes(holder, kept))
+        for later in (each for each in self._choices if self._does_without(each, kept)):
+            brought_back.update(self._comparer.find_own_writes(kept, later))
+        rivals = () if given_up.paths else self._ensemble.list_rivals(kept)
+        extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.paths.keys()
+        loss = replace(
+            choice.loss,
+            paths=self._redact(given_up.paths),
+            path_count=len(given_up.paths),
+            extra_paths=self._redact(sorted(extra)),
+            given_up=self._summarize(given_up),
+            brought_back=self._summarize(brought_back),
+        )
+        *steps, last = choice.steps
+        last = replace(last, given_up_folders=tuple(self._list_folders(kept, choice)))
+        return replace(choice, steps=(*steps, last), loss=loss, served_last=self._served_last(kept))
+
+    def _includes(self, disk: Disk, other: Disk) -> bool:
+        return self._histories[other] <= self._histories[disk] and not self._ensemble.are_rivals(disk, other)
+
+    def _list_holders(self) -> list[Disk]:
+        """Return disks that have all supplied data between them, also that which no choice keeps."""
+        holders = [*self._choices]
+        for disk in self._ensemble.at_stake:
+            if not any(self._includes(each, disk) for each in holders):
+                holders.append(disk)
+        return holders
+
+    def _does_without(self, other: Disk, kept: Disk) -> bool:
+        """Return whether an ensemble has gone on, or would go on, with ``other`` instead of the writes of ``kept``."""
+        if other is kept:
+            return False
+        has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)
+        return (
+            has_later_epoch
+            or (kept in self._copies and other not in self._copies)
+            or self._includes(kept, other)
+            or self._comparer.served_after(other, kept, self._copies)
+        )
+
+    def _served_last(self, kept: Disk) -> bool:
+        def has_same_transactions(other: Disk) -> bool:
+            return self._histories[other] == self._histories[kept] and self._comparer.are_related(kept, other)
+
+        # A disk that no choice keeps, such as a damaged one, may have served later.
+        others = [
+            each for each in self._list_holders() if each is not kept and not has_same_transactions(each)
+        ]
+        copies = [*self._copies, *self._ensemble.copies.folders]
+        return bool(others) and all(self._comparer.served_after(kept, each, copies) for each in others)
+
+    def _list_folders(self, kept: Disk, choice: Procedure) -> Iterator[GivenUpFolder]:
+        """Yield the folders that the steps set aside, and the copies that have data which ``kept`` lacks."""
+        renames = (
+            each for step in choice.steps if step.kind is StepKind.SET_ASIDE for each in step.operations
+        )
+        for each in renames:
+            if each.files and each.target and PurePosixPath(each.path).name == DATA_FOLDER:
+                yield GivenUpFolder(each.server, each.target)
+        copies = self._ensemble.copies
+        for copy, folder in copies.folders.items():
+            is_rival = copy in copies.needed and self._ensemble.are_rivals(kept, copy)
+            if copy is not kept and (is_rival or not list_holders(copy, [kept])):
+                yield GivenUpFolder(copy.server, folder, is_copy=True)
+
+    def _summarize(self, writes: OwnWrites) -> ClientWrites:
+        times = [time for time, _ in writes.logged]
+        return ClientWrites(
+            len(times),
+            writes.is_complete,
+            min(times, default=None),
+            max(times, default=None),
+            self._redact(writes.paths),
+        )
+
+    def _redact(self, paths: Iterable[str]) -> tuple[str, ...]:
+        return tuple(map(self._ensemble.recording.redact_znode_path, islice(paths, MAX_PATHS)))
