@@ -36,13 +36,19 @@ class Node:
     aversion: int = 0
     owner: int = 0
     pzxid: int = 0
+    ctime: int | None = None
+    mtime: int | None = None
+
+    @property
+    def times(self) -> tuple[int, int]:
+        """By default, the time of a transaction equals its zxid."""
+        return self.ctime or self.czxid, self.mtime or self.mzxid
 
 
 Tree = dict[str, Node]
 
 
 def compute_digest(tree: Tree) -> int:
-    # The time of a transaction equals its zxid.
     return sum(
         crc32(
             path.encode()
@@ -52,8 +58,7 @@ def compute_digest(tree: Tree) -> int:
                 n.czxid,
                 n.mzxid,
                 n.pzxid,
-                n.czxid,
-                n.mzxid,
+                *n.times,
                 n.version,
                 n.cversion,
                 n.aversion,
@@ -81,6 +86,7 @@ class Leader:
         self.trees = {0: dict(self.tree)}
         self.records: dict[int, bytes] = {}
         self.sessions = SESSIONS
+        self.time: int | None = None  # of the next transaction, in ms; by default, its zxid
 
     def start_at_extremes(self, random: Random) -> None:
         """Continue as an ensemble with unusual server ids, whose zxids and versions are close to a boundary."""
@@ -111,7 +117,7 @@ class Leader:
         self.zxid += 1
         digest = pack(">iq", 2, compute_digest(self.tree)) if self.has_digests else b""
         cxid = as_int(self.zxid) if cxid is None else cxid
-        header = pack(">qiqqi", session, cxid, self.zxid, self.zxid + delay, operation[0])
+        header = pack(">qiqqi", session, cxid, self.zxid, (self.time or self.zxid) + delay, operation[0])
         self.records[self.zxid] = record(header + operation[1] + digest)
         self.trees[self.zxid] = dict(self.tree)
         return self.zxid
@@ -123,7 +129,9 @@ class Leader:
         owner = {"container": -(2**63), "ttl": -(2**56) | 5000}.get(kind, session)
         if (cversion := as_int(parent.cversion + 1)) > parent.cversion:  # ZooKeeper ignores an overflow
             self.tree[get_parent(path)] = replace(parent, cversion=cversion, pzxid=zxid)
-        self.tree[path] = Node(data, czxid=zxid, mzxid=zxid, pzxid=zxid, owner=owner)
+        self.tree[path] = Node(
+            data, czxid=zxid, mzxid=zxid, pzxid=zxid, owner=owner, ctime=self.time, mtime=self.time
+        )
         flag = pack("?", bool(session)) if kind.startswith("create") else b""
         body = text(path) + text(data) + encode_acl(31) + flag + pack(">i", cversion)
         return CREATE_TYPES[kind], body + pack(">q", 5000) * (kind == "ttl")
@@ -135,7 +143,9 @@ class Leader:
 
     def set_data(self, path: str, data: bytes) -> tuple[int, bytes]:
         node = self.tree[path]
-        self.tree[path] = replace(node, data=data, mzxid=self.zxid + 1, version=as_int(node.version + 1))
+        self.tree[path] = replace(
+            node, data=data, mzxid=self.zxid + 1, mtime=self.time, version=as_int(node.version + 1)
+        )
         return 5, text(path or "/") + text(data) + pack(">i", as_int(node.version + 1))
 
     def set_acl(self, path: str, permissions: int) -> tuple[int, bytes]:
@@ -223,7 +233,7 @@ def encode_snapshot(tree: Tree, digest: tuple[int, int] | None) -> bytes:
     nodes = (
         text(path)
         + text(n.data)
-        + pack(">5q", n.permissions, n.czxid, n.mzxid, n.czxid, n.mzxid)
+        + pack(">5q", n.permissions, n.czxid, n.mzxid, *n.times)
         + pack(">3i2q", n.version, n.cversion, n.aversion, n.owner, n.pzxid)
         for path, n in sorted(tree.items())
     )
