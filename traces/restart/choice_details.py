@@ -91,17 +91,23 @@ class ChoiceDescriber:
         return bool(others) and all(self._comparer.served_after(kept, each, copies) for each in others)
 
     def _list_folders(self, kept: Disk, choice: Procedure) -> Iterator[GivenUpFolder]:
-        """Yield the folders that the steps set aside, and the copies that have data which ``kept`` lacks."""
+        """Yield the disks that the steps set aside, and the copies, if they have data that ``kept`` lacks."""
+        ensemble = self._ensemble
+
+        def has_own_data(disk: Disk) -> bool:
+            is_rival = disk in ensemble.at_stake and ensemble.are_rivals(kept, disk)
+            is_ahead = max(disk.shown_zxid, disk.snapshot_end) > max(kept.last_zxid, kept.snapshot_end)
+            return is_rival or is_ahead or not list_holders(disk, [kept])
+
         renames = (
             each for step in choice.steps if step.kind is StepKind.SET_ASIDE for each in step.operations
         )
         for each in renames:
-            if each.files and each.target and PurePosixPath(each.path).name == DATA_FOLDER:
+            is_old_disk = each.files and PurePosixPath(each.path).name == DATA_FOLDER
+            if is_old_disk and each.target and has_own_data(ensemble.found[each.server]):
                 yield GivenUpFolder(each.server, each.target)
-        copies = self._ensemble.copies
-        for copy, folder in copies.folders.items():
-            is_rival = copy in copies.needed and self._ensemble.are_rivals(kept, copy)
-            if copy is not kept and (is_rival or not list_holders(copy, [kept])):
+        for copy, folder in ensemble.copies.folders.items():
+            if has_own_data(copy):
                 yield GivenUpFolder(copy.server, folder, is_copy=True)
 
     def _summarize(self, writes: OwnWrites) -> ClientWrites:

@@ -35,7 +35,7 @@ def check_plan(
             checks.append(_Check(plan, procedure, ensemble, problem))
             checks[-1].run(search(problem))
         usable = (*ensemble.repaired.values(), *ensemble.copies.folders) if checks else ()
-        for disk in (each for each in usable if each.is_sound):
+        for disk in (each for each in usable if each.is_sound and each.files):
             require(any(check.keeps(disk) for check in checks), "lose what other steps keep")
     except RejectedPlanError as error:
         return str(error)

@@ -218,10 +218,10 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
 
     plan = query.plan or plan_recovery(query.ensemble, search_changed, shows_loss)
     may_drop = restart.uncompared or restart.unaccepted_drops
-    if plan.needs_choice:
-        restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.OPEN_CHOICE)))
-    elif not restart.is_harmful and may_drop and shows_loss():
+    if not restart.is_harmful and may_drop and shows_loss():
         restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
+    if plan.needs_choice and not restart.limitations:
+        restart = replace(restart, limitations=(Doubt(DoubtKind.OPEN_CHOICE),))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
         reason = StopReason(StopCause.OTHER, detail=describe_doubts(restart.limitations, restart.disks))
         search = replace(search, verdict="incomplete", reason=str(reason), stop_reason=reason)

@@ -134,12 +134,12 @@ def test_no_report_is_written_over_the_recording(ensembles, capsys):
 
 
 @pytest.mark.slow
-def test_a_pass_states_its_premises_although_the_plan_is_a_choice(tmp_path, capsys):
-    """If server 2 was restored from a backup, epoch 2 was established, and has discarded the tail of server 3."""
-    servers = [Server(zxids(1, 4), 2), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
+def test_a_pass_states_its_premises_although_the_plan_needs_none(tmp_path, capsys):
+    """If server 2 was restored from a backup, it may have acknowledged the tail that some orders drop."""
+    servers = [Server(zxids(1, 4), 1), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
     status, text = run(capsys, write_ensemble(tmp_path / "r", servers))
     assert status == 0
-    assert "a later epoch may have discarded" in (text := " ".join(text.split()))
+    assert "keeps every transaction that some disk has" in (text := " ".join(text.split()))
     assert "Assumes: no disk was restored" in text
 
 

@@ -1,4 +1,4 @@
-"""Tests of the transactions that a plan keeps, discards or leaves to the operator's choice."""
+"""Tests of the transactions that a plan keeps or leaves to the operator's choice."""
 
 import shutil
 
@@ -47,10 +47,10 @@ def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
 
 
 @pytest.mark.slow
-def test_what_if_options_keep_their_verdict_but_no_step_drops_the_tail_unasked(tmp_path):
+def test_no_what_if_option_gives_steps_that_drop_the_tail_unasked(tmp_path):
     folder = write_ensemble(tmp_path, TAIL)
     first, down, wiped = check(folder, first="1,2"), check(folder, down=3), check(folder, wipe=3)
-    assert first.verdict == down.verdict == wiped.verdict == "holds"
+    assert (first.verdict, down.verdict, wiped.verdict) == ("holds", "holds", "incomplete")
     assert (first.plan.procedure, first.plan.doubts[0].kind) == (None, "harmful order")
     assert (down.plan.procedure.source, summarize_choices(wiped.plan)) == (3, [(5, 0)])
 
@@ -60,7 +60,7 @@ def test_what_if_options_keep_their_verdict_but_no_step_drops_the_tail_unasked(t
     ("servers", "choices"),
     [
         ([Server(SOME, 2), Server(SOME, 1, accepted=2), Server(ALL, 1)], [(0, 5), (5, 0)]),
-        ([Server(LATER, 2), Server(), Server(ALL, 1)], [(5, 0), (2, 5)]),
+        ([Server(LATER, 2), Server(), Server(ALL, 1)], [(2, 5), (5, 0)]),
     ],
     ids=["not established", "lost disk"],
 )
@@ -85,12 +85,6 @@ def test_a_copy_that_is_ahead_is_the_first_choice_and_its_epoch_is_not_reused(tm
     plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3), 2, Server(LATER, 2))).plan
     assert summarize_choices(plan) == [(0, 0), (2, 0)]
     assert (plan.choices[0].folder, list_epochs(plan.choices[1])) == (f"{tmp_path}/r/s2/version-2.bak", {2})
-
-
-@pytest.mark.slow
-def test_a_copy_whose_end_an_established_epoch_omits_is_only_named(tmp_path):
-    plan = check(add_copy(write_ensemble(tmp_path / "r", [Server(LATER, 2)] * 3), 2, Server(ALL, 1))).plan
-    assert (plan.ignored_copies, plan.procedure.changes_files) == ((f"{tmp_path}/r/s2/version-2.bak",), False)
 
 
 @pytest.mark.slow

@@ -167,11 +167,12 @@ def test_the_trees_show_a_write_that_the_others_lack_if_no_log_links_them(change
     assert (outcome.advice.kind, outcome.advice.peers) == (AdviceKind.COMPARE_BEFORE_START, (3,))
 
 
-def test_such_a_copy_is_named(tmp_path):
+def test_such_a_copy_is_a_choice(tmp_path):
     write_unlinked(tmp_path, CHANGES["create"], is_kept=False)
     copy = (tmp_path / "s3/version-2").rename(tmp_path / "s3/version-2.bak")
     shutil.copytree(tmp_path / "s1/version-2", tmp_path / "s3/version-2")
-    assert check(tmp_path).plan.ignored_copies == (str(copy),)
+    choices = {each.name: each.ignored_copies for each in check(tmp_path).plan.choices}
+    assert choices == {"1": (str(copy),), "3:version-2.bak": ()}
 
 
 @pytest.mark.parametrize("place", ["disk", "copy"])

@@ -13,6 +13,8 @@ from tests.traces.restart.test_fates import LATER, TAIL, add_copy
 from tests.traces.restart.test_plan import tear
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
+from zabcheck.traces.restart import fates
+from zabcheck.traces.restart.copies import Copies
 from zabcheck.traces.restart.planner import _Planner
 from zabcheck.traces.restart.steps import StepWriter
 
@@ -24,6 +26,8 @@ def write(folder, name):
         return folder
     if name == "copy":
         return add_copy(write_ensemble(folder, [Server(SOME, 1)] * 3), 2, Server(LATER, 2))
+    if name == "omitted copy":
+        return add_copy(write_ensemble(folder, [Server(LATER, 2)] * 3), 2, Server(ALL, 1))
     other = Server(ALL, 1, files={"log.100000001": encode_log(ALL, cxid=9)})
     servers = {
         "tail": TAIL,
@@ -58,12 +62,34 @@ MUTANTS = {
         "self._ensemble.sources[:1]",
         "other steps keep",
     ),
-    "the longest log wins": (
+    "a later epoch is overlooked": (
         "discarded",
-        _Planner._list_sources,
-        "self._select_held(disk, Fate.DISCARDED)",
+        fates._decide,
+        "if witnesses:",
+        "if witnesses: return Fate.KEPT\n    if witnesses:",
+        "bring back",
+    ),
+    "a copy counts as old": (
+        "omitted copy",
+        Copies._classify,
+        "list_holders(copy, disks)",
+        "[*disks]",
+        "lose a transaction",
+    ),
+    "a copy is restored unasked": ("copy", fates._decide, "Fate.ONLY_IN_COPY", "Fate.KEPT", "has not chosen"),
+    "a choice is printed unasked": (
+        "discarded",
+        _Planner.complete,
+        "not is_only_fallback",
         "False",
         "bring back",
+    ),
+    "a TRUNC removes the tail": (
+        "discarded",
+        _Planner._list_targets,
+        "and not is_choice) +",
+        ") +",
+        "to a TRUNC",
     ),
     "a copy is ignored": (
         "copy",
@@ -72,7 +98,6 @@ MUTANTS = {
         "self._disks.values()",
         "other steps keep",
     ),
-    "the copy comes last": ("copy", _Planner._rank_choice, "-len(", "len(", "other steps keep"),
     "an epoch is reused": (
         "copy",
         _Planner._reuses_epoch,
@@ -80,7 +105,7 @@ MUTANTS = {
         "return False and all",
         "used again",
     ),
-    "a loss is not named": ("copy", _Planner._describe_loss, "tuple(dropped)", "()", "without naming"),
+    "a loss is not named": ("copy", _Planner._describe_loss, "txn not in held", "False", "without naming"),
     "a history is not named": (
         "two histories",
         _Planner._describe_loss,
@@ -143,6 +168,8 @@ MUTANTS = {
 @pytest.mark.slow
 @pytest.mark.long_except(
     "any order",
+    "a later epoch is overlooked",
+    "a copy counts as old",
     "a history is not named",
     "the steps omit the order",
     "a copy lacks a log",

@@ -97,11 +97,6 @@ HARM = {
     "an empty disk": ([Server(SOME, 1), Server(), Server(ALL, 1)], [(1, 2)]),
     "an older disk": ([Server(SOME, 2), Server(SOME, 1), Server(SOME + zxids(2, 3), 2)], [(1, 2)]),
     "deleted logs": ([Server(SOME, 1), Server(SOME, 1, SOME[-1], []), Server(ALL, 1)], [(1, 2)]),
-    "discarded by a transaction of a later epoch": (
-        [Server(SOME + zxids(2, 1), 2), Server(SOME + zxids(2, 1), 2), Server(ALL, 1)],
-        [],
-    ),
-    "discarded by a quorum in a later epoch": ([Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)], []),
     "a later epoch that was never established": (
         [Server(SOME, 2), Server(), Server(ALL, 1)],
         [(1, 2), (1, 3)],

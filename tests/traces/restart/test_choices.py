@@ -1,0 +1,161 @@
+"""Tests of the choices of a plan: when one is open, what its line says, and the effect of ``--keep``."""
+
+import shutil
+
+import pytest
+
+import zabcheck
+from tests.traces.replica_files import Leader
+from tests.traces.restart.ensembles import Server, write_ensemble, zxids
+from tests.traces.restart.test_fates import LATER, TAIL, add_copy, write_parts
+from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.rules.test_replicas import create_nodes
+from zabcheck.reports.text.plan import list_plan_fields
+
+OMITTED = {
+    "a transaction of a later epoch": [Server(LATER, 2), Server(LATER, 2), Server(ALL, 1)],
+    "a quorum in an idle epoch": [Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)],
+}
+
+
+def index_choices(folder, **options):
+    return {each.name: each for each in check(folder, **options).plan.choices}
+
+
+def list_set_aside(choice):
+    return [each.server for each in choice.steps[-1].given_up_folders if not each.is_copy]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("servers", OMITTED.values(), ids=OMITTED)
+def test_an_omitted_tail_has_no_pass_and_no_steps_until_it_is_given_up(servers, tmp_path):
+    result = check(write_ensemble(tmp_path, servers))
+    assert (result.verdict, result.plan.needs_choice, result.restart.recommended) == (
+        "incomplete",
+        True,
+        None,
+    )
+    assert not any(label.startswith("Step") for label, _ in list_plan_fields(result.plan))
+    assert {each.name: each.served_last for each in result.plan.choices} == {"1": True, "3": False}
+    given_up = check(tmp_path, keep=1)
+    assert (given_up.verdict, given_up.plan.kept, list_set_aside(given_up.plan.procedure)) == (
+        "holds",
+        "1",
+        [3],
+    )
+    assert not any("restored" in each for each in given_up.assumptions)
+
+
+@pytest.mark.slow
+def test_a_start_that_drops_what_the_operator_keeps_does_harm(tmp_path):
+    result = check(write_ensemble(tmp_path, OMITTED["a quorum in an idle epoch"]), keep="3")
+    assert (result.verdict, result.plan.procedure.source) == ("violated", 3)
+
+
+@pytest.mark.slow
+def test_a_single_order_does_not_pass_while_a_choice_is_open(tmp_path):
+    write_ensemble(tmp_path, OMITTED["a quorum in an idle epoch"])
+    assert check(tmp_path, first="1,2").verdict == "incomplete"
+    kept = check(tmp_path, first="1,2", keep=1)
+    assert (kept.verdict, kept.plan.procedure.start_order) == ("holds", ((1, 2), (3,)))
+
+
+@pytest.mark.slow
+def test_a_choice_whose_steps_are_withheld_does_not_pass(tmp_path):
+    write_ensemble(tmp_path, OMITTED["a quorum in an idle epoch"])
+    for config in tmp_path.glob("**/zoo.cfg"):
+        lines = config.read_text().splitlines(keepends=True)
+        config.write_text("".join(line for line in lines if not line.startswith("dataDir")))
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["unknown folders"])
+
+
+@pytest.mark.slow
+def test_a_copy_that_a_later_epoch_omits_is_judged_like_a_disk(tmp_path):
+    folder = add_copy(write_ensemble(tmp_path / "r", [Server(SOME, 2)] * 3), 2, Server(ALL, 1))
+    result, kept = check(folder), check(folder, keep=1)
+    assert (result.verdict, result.plan.ignored_copies) == ("incomplete", ())
+    assert {each.name: len(each.loss.ranges) for each in result.plan.choices} == {
+        "2:version-2.bak": 0,
+        "1": 1,
+    }
+    assert (kept.verdict, kept.plan.ignored_copies) == ("holds", (f"{folder}/s2/version-2.bak",))
+    assert check(folder, keep="2:version-2.bak").verdict == "violated"
+
+
+@pytest.mark.slow
+def test_a_copy_whose_transactions_the_disks_have_needs_no_choice(tmp_path):
+    result = check(
+        add_copy(write_ensemble(tmp_path / "r", [Server(ALL + zxids(2, 2), 2)] * 3), 2, Server(SOME, 1))
+    )
+    assert (result.verdict, result.plan.choices, result.plan.procedure.changes_files) == ("holds", (), False)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("servers", "name", "hint"),
+    [
+        (OMITTED["a quorum in an idle epoch"], "2", "the choices are 3 and 1"),
+        (TAIL, "3", "omit --keep"),
+        (TAIL, [1, 3], "name one"),
+    ],
+    ids=["wrong name", "no choice", "two names"],
+)
+def test_a_wrong_name_is_an_error(servers, name, hint, tmp_path):
+    write_ensemble(tmp_path, servers)
+    for request in (lambda: check(tmp_path, keep=name), lambda: zabcheck.validate(tmp_path, keep=name)):
+        with pytest.raises(zabcheck.UsageError, match="--keep") as error:
+            request()
+        assert hint in error.value.hint
+
+
+def write_tail(folder, *, is_purged=False):
+    """Write an idle epoch 2, and on server 3 a tail that creates, changes and deletes znodes."""
+    common = create_nodes(leader := Leader(), "/a", "/b")
+    tail = [
+        *create_nodes(leader, "/new", "/undone"),
+        leader.commit(leader.delete("/undone")),
+        leader.commit(leader.set_data("/a", b"x")),
+        leader.commit(leader.delete("/b")),
+    ]
+    write_parts(folder, leader, (0, common), (0, common))
+    leader.write_snapshot(folder / "s3", tail[2] if is_purged else 0)
+    leader.write_log(folder / "s3", tail[3:] if is_purged else common + tail)
+    for sid, epoch in {1: 2, 2: 2, 3: 1}.items():
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (folder / f"s{sid}/version-2" / name).write_text(str(epoch))
+    return folder
+
+
+@pytest.mark.slow
+def test_a_line_counts_the_client_writes_and_names_only_znodes_that_differ(tmp_path):
+    choices = index_choices(write_tail(tmp_path))
+    given_up = choices["1"].loss.given_up
+    assert (given_up.count, given_up.is_count_exact, given_up.paths) == (5, True, ("/new", "/a", "/b"))
+    assert (choices["3"].loss.brought_back, bool(choices["3"].loss.given_up)) == (given_up, False)
+    assert not choices["1"].loss.brought_back
+
+
+@pytest.mark.slow
+def test_a_line_says_that_purged_logs_hide_writes(tmp_path):
+    plan = check(write_tail(tmp_path, is_purged=True)).plan
+    given_up = next(each for each in plan.choices if each.name == "1").loss.given_up
+    assert (given_up.count, given_up.is_count_exact, {*given_up.paths}) == (2, False, {"/new", "/a", "/b"})
+    line = dict(list_plan_fields(plan))["Keep 1"]
+    assert "at least 2 client writes" in line
+    assert "purged logs hide" in line
+
+
+@pytest.mark.slow
+def test_a_folder_of_an_earlier_life_is_a_choice_although_no_log_overlaps_it(tmp_path):
+    old, new = Leader(), Leader()
+    write_parts(tmp_path / "old", old, (0, create_nodes(old, "/old", "/old/a")))
+    written = create_nodes(new, "/new", "/new/a", "/new/b", "/new/c")
+    folder = write_parts(tmp_path / "r", new, *[(written[2], written[3:])] * 3)
+    for name in folder.glob("s*/version-2"):
+        for file in ("acceptedEpoch", "currentEpoch"):
+            (name / file).write_text("2")
+    shutil.move(tmp_path / "old/s1/version-2", folder / "s1/version-2.old")
+    choices = index_choices(folder)
+    assert choices.keys() == {"1", "1:version-2.old"}
+    assert choices["1"].loss.given_up.paths == ("/old", "/old/a")
