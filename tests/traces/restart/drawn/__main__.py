@@ -26,7 +26,7 @@ def main():
             try:
                 trial.run()
             except Exception as error:  # noqa: BLE001 - one crash must not end a long run
-                trial.faults.append(f"crash: {error!r}")
+                trial.faults.append(f"crash: {error!r:.200}")
         for kind in {*trial.answers, *(f"FAULT {fault.partition(':')[0]}" for fault in trial.faults)}:
             seeds[kind].append(seed)
         failed += bool(trial.faults)

@@ -3,6 +3,7 @@
 from io import BytesIO
 
 from tests.real.diagnosis.disk import get_zxid, read_log
+from tests.traces.restart.drawn.ensemble import ORIGIN
 
 RELEASE = "3.8.0"  # refuses to start with an empty log
 CREATE, DELETE, SET_DATA = 1, 2, 5
@@ -44,6 +45,7 @@ class Image:
         trees = {get_zxid(path): read_snapshot(files[path]) for path in files if path.stem == "snapshot"}
         self.snapshots = {zxid: tree for zxid, tree in trees.items() if tree}
         self.base = max(self.snapshots, default=0)
+        self.snapshot_files = {get_zxid(path): files[path] for path in files if path.stem == "snapshot"}
         self.last = max([self.base, *self.records])
         later = (record for zxid, record in sorted(self.records.items()) if zxid > self.base)
         self.tree = replay(self.snapshots.get(self.base, {}), later)
@@ -55,18 +57,44 @@ class Image:
         self.can_start = is_readable and self.last >> 32 <= self.current <= self.accepted
 
 
+class Replica(Image):
+    """An image whose records and snapshots are identified in the ground truth."""
+
+    def __init__(self, truth, paths, folders=()):
+        super().__init__(paths)
+        self.folders = set(folders)  # of a copy
+        by_time = {time: txn for txn, time in truth.times.items()}
+        self.logged = {by_time[record.millis] for record in self.records.values()}
+        self.trees = {
+            truth.snapshots[zxid, self.snapshot_files[zxid]]: tree for zxid, tree in self.snapshots.items()
+        }
+        self.snapshot = max(self.trees, key=lambda txn: txn.zxid, default=ORIGIN)
+        replayed = {txn for txn in self.logged if txn.zxid > self.base}
+        self.head = max(replayed, key=lambda txn: txn.zxid, default=self.snapshot)
+        self.history = truth.histories[self.head]
+        # It lacks the transactions of a lost log, and the records that a SNAP has superseded.
+        self.loaded = truth.histories[self.snapshot] | replayed
+        # The epochs that it may be in. There are several if they have the same number, and no record tells.
+        self.epochs = [
+            epoch
+            for epoch in truth.epochs
+            if epoch.number == self.epoch
+            and (epoch.serial == self.head.serial or self.history <= truth.histories[epoch.base])
+        ]
+
+
 def list_disk_files(home):
     return [*home.glob("data*/version-2/*"), *home.glob("version-2/*")]
 
 
-def load_disks(hosts):
-    return {int(home.name[1:]): Image(list_disk_files(home)) for home in sorted(hosts.iterdir())}
+def load_disks(truth, hosts):
+    return {int(home.name[1:]): Replica(truth, list_disk_files(home)) for home in sorted(hosts.iterdir())}
 
 
-def load_copies(hosts):
+def load_copies(truth, hosts):
     """Yield the folders that were set aside, and moved logs with the rest of their disk."""
     for home in sorted(hosts.iterdir()):
         for name in sorted({path.name for path in home.glob("**/version-2.*") if ".new" not in path.name}):
-            yield Image(home.glob(f"**/{name}/*"))
+            yield Replica(truth, home.glob(f"**/{name}/*"), home.glob(f"**/{name}"))
         if moved := list(home.glob("backup/version-2/*")):
-            yield Image(moved + list_disk_files(home))
+            yield Replica(truth, moved + list_disk_files(home), [home / "backup/version-2"])

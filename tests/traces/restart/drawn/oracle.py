@@ -2,74 +2,79 @@
 
 from itertools import combinations
 
-from tests.traces.restart.drawn.generator import MAX_LAG, VICTIM
+from tests.traces.restart.drawn.ensemble import ORIGIN, VICTIM
 from tests.traces.restart.drawn.loader import load_copies, load_disks, replay
+from tests.traces.restart.drawn.writer import MAX_LAG
 
 
-def report(kind, zxids):
-    return [f"{kind}: {min(zxids):#x} to {max(zxids):#x}"] if zxids else []
+def report(kind, txns):
+    return [f"{kind}: {min(txns).zxid:#x} to {max(txns).zxid:#x}"] if txns else []
 
 
-def exclude(zxids, ranges):
-    return {z for z in zxids if not any(int(r["first"], 16) <= z <= int(r["last"], 16) for r in ranges)}
+def unite(sets):
+    return frozenset().union(*sets)
 
 
-def elect(disks, steps):
-    """Yield the leader and its epoch for each quorum that may form first. Larger quorums add no worse result."""
-    first = next(step["servers"] for step in steps if step["kind"] == "start")
+def list_leaders(disks, first):
+    """Yield the leader and its epoch for each quorum of ``first``. Larger quorums add no worse result."""
     for quorum in combinations(first, len(disks) // 2 + 1):
         leader = max(quorum, key=lambda sid: (disks[sid].current, disks[sid].last, sid))
         yield disks[leader], max(disks[sid].accepted for sid in quorum) + 1
 
 
-class Oracle:
-    """Demands only what the files of a recording show, because a planner has nothing else."""
+def elect(disks, steps):
+    return list_leaders(disks, next(step["servers"] for step in steps if step["kind"] == "start"))
 
-    def __init__(self, truth, recording, *, is_interrupted=False):
-        self.truth = truth
-        disks = list(load_disks(recording).values())
-        self.images = images = disks + list(load_copies(recording))
+
+class Oracle:
+    """Demands only what the files of a recording show, because a planner has nothing else.
+
+    The rule: if one history has every supplied transaction, and no later epoch omits any of them, the plan
+    keeps that history. Otherwise the operator chooses.
+    """
+
+    def __init__(self, truth, recording):
+        self.truth, self.recording = truth, recording
+        self.disks, self.copies = load_disks(truth, recording), list(load_copies(truth, recording))
+        self.images = images = [*self.disks.values(), *self.copies]
         self.epoch = max(each.epoch for each in images)
-        self.on_disks, supplied = self.list_held(disks), self.list_held(images)
-        self.omitted = {zxid for zxid in supplied if truth.omits(self.epoch, zxid)}
-        self.wanted = supplied - self.omitted
-        established = {zxid >> 32 for zxid in supplied}
-        established |= {e for e in truth.bases if sum(each.current == e for each in disks) >= truth.quorum}
-        self.discarded = {z for z in self.omitted if any(truth.omits(e, z) for e in established)}
-        # A snapshot suggests a commit. It only counts if a record shows where the later epoch began.
-        self.logged = {zxid for each in images for zxid in each.records}
-        is_linked = self.wanted <= self.logged
-        applied = {zxid for each in disks for zxid in truth.histories[each.base] if is_linked}
-        self.open = (self.omitted & self.on_disks) - (self.discarded - applied)
-        self.on_sound_disks = self.list_held(filter(self.is_sound, disks)) & self.wanted
-        sound = (truth.histories[each.last] for each in images if self.is_sound(each))
-        self.attainable = max((each for each in sound if each <= self.wanted), key=len, default=frozenset())
-        self.has_sufficient_copy = bool(self.wanted) and self.wanted <= self.attainable
-        self.is_choice_legitimate = bool(
-            self.open
-            or self.wanted - self.on_sound_disks
-            or not self.has_sufficient_copy
-            or self.omitted - self.discarded
-            or (self.omitted & self.on_disks and (truth.has_damage or is_interrupted))
-            or not is_linked
+        self.supplied = unite(each.loaded for each in images)
+        self.on_disks = unite(each.loaded for each in self.disks.values())
+        self.logged = unite(each.logged for each in images)
+        self.omitted = unite(map(self.list_omitted, images))
+        # An epoch that no quorum has joined discards nothing, but only a later epoch can show that.
+        self.discarded = unite(
+            self.list_omitted(each)
+            for each in images
+            if each.epoch == self.epoch or all(epoch.is_established for epoch in each.epochs)
         )
 
-    def list_held(self, images):
-        return {zxid for each in images for zxid in self.truth.histories[each.base] | set(each.records)}
+    def list_omitted(self, image):
+        """Return the supplied transactions that the epoch of an image omits, and whose epoch has a lower number."""
+        return {
+            txn
+            for txn in self.supplied
+            if txn.epoch < image.epoch
+            and image.epochs
+            and all(self.truth.omits(epoch, txn) for epoch in image.epochs)
+        }
 
     def is_sound(self, image):
-        return image.tree == {path: node.data for path, node in self.truth.trees[image.last].items()}
+        right = {path: node.data for path, node in self.truth.trees[image.head].items()}
+        return image.tree == right and image.loaded <= image.history
 
     def is_evidently_wrong(self, image):
         """Without the records since a tree that had VICTIM, one of them might have deleted it."""
         histories = self.truth.histories
         if not image.last or self.is_sound(image):
             return False
-        if set(self.truth.trees[image.last]) ^ set(image.tree) != {VICTIM}:
+        if set(self.truth.trees[image.head]) ^ set(image.tree) != {VICTIM}:
             return True
-        sound = {zxid for each in self.images for zxid, tree in each.snapshots.items() if VICTIM in tree}
-        end = self.truth.ends.get(image.base, image.base)  # a delete may have entered a fuzzy snapshot
-        return any(histories[end] ^ histories[zxid] <= self.logged for zxid in sound | {0})
+        sound = {txn for each in self.images for txn, tree in each.trees.items() if VICTIM in tree}
+        end = self.truth.ends.get(
+            image.snapshot, image.snapshot
+        )  # a delete may have entered a fuzzy snapshot
+        return any(histories[end] ^ histories[txn] <= self.logged for txn in sound | {ORIGIN})
 
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
@@ -80,16 +85,12 @@ class Oracle:
         return True
 
     def list_kept(self, disks, steps):
-        histories = [self.truth.histories[leader.last] for leader, _ in elect(disks, steps)]
+        histories = [leader.history for leader, _ in elect(disks, steps)]
         return frozenset.intersection(*histories or [frozenset()])
 
     def list_later_trees(self, image):
         """Return the right trees from the end of an image to the last write that can have entered its snapshot."""
-        return [
-            tree
-            for zxid in range(image.last, image.last + MAX_LAG + 1)
-            if (tree := self.truth.trees.get(zxid))
-        ]
+        return [tree for lag in range(MAX_LAG + 1) if (tree := self.truth.trees.get(image.head.advance(lag)))]
 
     def is_partial(self, image):
         """Return whether each znode is as in one of `list_later_trees`."""
@@ -109,19 +110,24 @@ class Oracle:
             if not disk.can_start:
                 yield f"no service: server {sid} cannot start"
             elif self.is_evidently_wrong(disk) and not self.is_completed(disk, elect(disks, steps)):
-                yield from [f"wrong tree: server {sid}"] * (not (may_be_partial and self.is_partial(disk)))
+                if not (may_be_partial and self.is_partial(disk)):
+                    yield f"wrong tree: server {sid}"
         accepted = max(each.accepted for each in self.images)
+        established = {each.number for each in self.truth.epochs if each.is_established}
         for leader, epoch in elect(disks, steps):
-            if epoch <= self.epoch or (epoch <= accepted and epoch in self.truth.established):
+            if epoch <= self.epoch or (epoch <= accepted and epoch in established):
                 yield f"reused epoch: {epoch}"
-            history = self.truth.histories[leader.last]
+            history = leader.history
             for sid, disk in disks.items():
                 if disk.accepted > epoch:
                     yield f"no service: server {sid} refuses epoch {epoch}"
-                applied = self.truth.histories[disk.base]
-                if applied - history and max(applied & history, default=0) in {leader.last, *leader.records}:
+                applied = self.truth.histories[disk.snapshot]
+                if applied - history and max(applied & history, default=ORIGIN) in {
+                    leader.head,
+                    *leader.logged,
+                }:
                     yield f"wrong tree: TRUNC cannot undo the snapshot of server {sid}"
-            count = len(leader.tree or self.truth.trees[0]) + 1  # ZooKeeper counts the root twice
+            count = len(leader.tree or self.truth.trees[ORIGIN]) + 1  # ZooKeeper counts the root twice
             owned = {
                 path for tree in self.list_later_trees(leader) for path, node in tree.items() if node.owner
             }
@@ -129,35 +135,33 @@ class Oracle:
             if (given := (steps[-1]["znode_count"], steps[-1].get("min_znode_count"))) != right:
                 yield f"wrong node count: {given} instead of {right}"
 
-    def check_procedure(self, disks, procedure, *, is_choice=False):
-        steps, loss = procedure["steps"], procedure["loss"]
-        yield from self.check_service(disks, steps, may_be_partial=bool(loss["after"]))
+    def check_plan(self, disks, steps):
+        """Yield the faults of steps that the operator has not chosen."""
         for leader, _ in elect(disks, steps):
-            kept = self.truth.histories[leader.last]
-            lost, revived = (self.wanted | self.open) - kept, kept & self.omitted
-            unnamed = {
-                z for z in exclude(lost, loss["ranges"]) if not loss["after"] or z <= int(loss["after"], 16)
-            }
-            yield from report("unnamed loss", unnamed)
-            if not is_choice:
-                yield from report("avoidable loss", lost)
-                ended = {e for e in self.truth.established if e <= self.epoch}
-                yield from report(
-                    "discarded write returns",
-                    {z for z in revived if any(self.truth.omits(e, z) for e in ended)},
-                )
-            elif revived:
-                yield from report(
-                    "unnamed return", exclude(revived & self.discarded, loss.get("revived", ()))
-                )
-            else:
-                yield from report("avoidable loss", self.on_sound_disks & self.attainable - kept)
+            yield from report("loss without a choice", self.supplied - leader.history)
+            yield from report("revival without a choice", self.discarded & leader.history)
+
+    def check_choice(self, disks, steps):
+        for leader, _ in elect(disks, steps):
+            yield from report(
+                "left to a TRUNC", unite(each.loaded for each in disks.values()) - leader.history
+            )
 
     def check_choices(self, kept):
         """Yield the faults of a list of choices, given the transactions that each keeps."""
-        if not self.is_choice_legitimate:
+        sound = list(filter(self.is_sound, self.images))
+        is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
+        if is_complete and not self.omitted and self.supplied <= self.logged:
             yield "needless choice: one disk has everything"
-        if not any(self.attainable <= each for each in kept):
-            yield from report("avoidable loss in every choice", self.attainable - kept[0])
-        elif self.attainable - self.on_disks and not self.omitted:
-            yield from report("first choice omits the copy", self.attainable - kept[0])
+        for image in sound:
+            unwanted = self.list_omitted(image) if image.epoch == self.epoch else set()
+            if not any(image.history <= each and not unwanted & each for each in kept):
+                yield f"missing choice: none continues {image.last:#x} in epoch {image.epoch}"
+
+    def check_pass(self, kept):
+        """Yield the faults of a pass of `check restart` after the operator has chosen to keep ``kept``."""
+        wanted = kept & self.supplied & self.truth.acknowledged
+        for leader, _ in list_leaders(
+            self.disks, [sid for sid, each in self.disks.items() if each.can_start]
+        ):
+            yield from report("pass although a plain start loses chosen writes", wanted - leader.history)

@@ -10,7 +10,8 @@ from random import Random
 import zabcheck
 from tests.traces.restart.drawn.generator import draw_ensemble
 from tests.traces.restart.drawn.loader import RELEASE, list_disk_files, load_disks
-from tests.traces.restart.drawn.oracle import Oracle, report
+from tests.traces.restart.drawn.loss_lines import LossLines
+from tests.traces.restart.drawn.oracle import Oracle, elect, report
 from zabcheck.reports.commands.plan import serialize_plan
 
 SHIMS = {
@@ -45,10 +46,16 @@ def collect(hosts, recording):
     return recording
 
 
+def has_data(recording):
+    return any(recording.glob("**/version-2*/*"))
+
+
 class Trial:
-    def __init__(self, seed, folder, *, has_features=True):
+    def __init__(self, seed, folder, *, has_features=True, has_incidents=True):
         self.random, self.folder = Random(seed), folder
         self.second = Random(f"features {seed}") if has_features else None
+        self.third = Random(f"incidents {seed}") if has_incidents else None
+        self.chooser = Random(f"choices {seed}")
         self.answers, self.faults, self.events = [], [], []
         for name, script in SHIMS.items():
             (shim := folder / "shims" / name / name).parent.mkdir(parents=True)
@@ -75,45 +82,96 @@ class Trial:
             os.truncate(last, self.random.randint(0, last.stat().st_size))
         return [f"unfinished sibling as source: {source}"] * (".new" in source.name)
 
-    def ask(self, name, hosts, recording, oracle, earlier=None):
+    def carry_out(self, procedure, hosts, name):
+        """Return a copy of ``hosts`` after the steps, and the faults of their commands."""
+        after, faults = shutil.copytree(hosts, self.folder / name), []
+        for step, operation in list_operations(procedure):
+            faults += self.perform(after, step, operation)
+            if operation["command"] and self.random.random() < 0.3:
+                self.perform(after, step, operation)  # may fail, but must do no harm
+        return after, faults
+
+    def check_restart(self, name, recording, **options):
+        """Return whether `check restart` passes, and its plan."""
+        result = zabcheck.check("restart", {"recording": recording, "release": RELEASE, **options})
+        plan = serialize_plan(result.plan)
+        (self.folder / f"{name}.json").write_text(json.dumps(plan, indent=1))
+        return result.verdict == "holds", plan
+
+    def choose(self, name, oracle, choice, kept, after):
+        """Yield the faults of naming a choice, and of settling it. ``after`` has the result of its steps."""
+        holds, plan = self.check_restart(f"{name}-keep", oracle.recording, keep=choice["name"])
+        if (plan["steps"], plan["loss"], plan["needs_choice"]) != (choice["steps"], choice["loss"], False):
+            yield "other steps: --keep does not give those of its choice"
+        if plan["ignored_copies"] != choice["ignored_copies"]:
+            yield "false ignored_copies: --keep does not give those of its choice"
+        if holds:
+            self.answers.append(f"{name}: passes with --keep")
+            yield from oracle.check_pass(kept)
+        settled = shutil.copytree(after, self.folder / f"{name}-settled")
+        for each in choice["steps"][-1]["given_up_folders"]:
+            home = settled / f"s{each['server']}"
+            if not each["is_copy"]:
+                folders = [home / each["path"]]
+            elif oracle.recording.name.endswith("collected"):  # `collect` merges dataDir and dataLogDir
+                folders = list(home.glob(f"data*/{Path(each['path']).name}"))
+            else:
+                folders = [settled / (oracle.recording / each["path"]).relative_to(oracle.recording)]
+            for folder in folders:
+                if folder.exists():
+                    shutil.rmtree(folder)
+                else:
+                    yield f"false given_up_folders: {folder.relative_to(settled)} does not exist"
+        if has_data(settled):
+            _, plan = self.check_restart(f"{name}-settled", settled)
+            if plan["needs_choice"] and not plan["doubts"]:
+                yield "asked again: after the steps, without the folders that they give up"
+
+    def ask(self, name, hosts, oracle, earlier=None):
         """Check and return the plan. ``earlier`` is the oracle of an interrupted plan, whose demands still hold."""
-        if not any(recording.glob("**/version-2*/*")):  # not a recording
+        if not has_data(oracle.recording):
             self.answers.append(f"{name}: not asked, because no data file is left")
             return {"steps": [], "choices": []}
-        plan = serialize_plan(zabcheck.check("restart", {"recording": recording, "release": RELEASE}).plan)
-        (self.folder / f"{name}.json").write_text(json.dumps(plan, indent=1))
-        procedures = {"plan": plan, "alternative": plan.get("alternative")}
-        procedures |= {f"choice-{number}": each for number, each in enumerate(plan["choices"], 1)}
+        holds, plan = self.check_restart(name, oracle.recording)
+        procedures = {f"choice-{number}": each for number, each in enumerate(plan["choices"], 1)}
+        procedures = procedures or {"plan": plan, "alternative": plan["alternative"]}
         procedures = {label: each for label, each in procedures.items() if each and each["steps"]}
-        kept, found = [], []
+        kept, results, found = {}, {}, []
         for label, procedure in procedures.items():
-            after, faults = shutil.copytree(hosts, self.folder / f"{name}-{label}"), []
-            for step, operation in list_operations(procedure):
-                faults += self.perform(after, step, operation)
-                if operation["command"] and self.random.random() < 0.3:
-                    self.perform(after, step, operation)  # may fail, but must do no harm
-            disks = load_disks(after)
-            faults += oracle.check_procedure(disks, procedure, is_choice=bool(plan["choices"]))
-            if earlier and plan["steps"]:
-                faults += earlier.check_procedure(disks, procedure)
-            kept.append(oracle.list_kept(disks, procedure["steps"]))
+            results[label], faults = self.carry_out(procedure, hosts, f"{name}-{label}")
+            disks, steps = load_disks(oracle.truth, results[label]), procedure["steps"]
+            kept[label] = oracle.list_kept(disks, steps)
+            faults += oracle.check_service(disks, steps, may_be_partial=bool(procedure["loss"]["after"]))
+            faults += (oracle.check_choice if plan["choices"] else oracle.check_plan)(disks, steps)
+            if earlier and not plan["choices"]:
+                faults += earlier.check_service(disks, steps)
+                faults += earlier.check_plan(disks, steps)
+            for leader, _ in elect(disks, steps):
+                faults += LossLines(oracle, procedure, leader).check()
             found += [f"{fault} in {label}" for fault in faults]
+        if plan["needs_choice"] and (holds or plan["steps"]):
+            found.append("open choice: with a pass or with steps")
         if doubts := ", ".join(sorted({doubt["kind"] for doubt in plan["doubts"]})):
-            answer = (
-                f"withheld {'with' if oracle.has_sufficient_copy else 'without'} a sufficient copy ({doubts})"
-            )
-            answer += ", with a fallback" * bool(procedures)
+            answer = f"withheld ({doubts}), with a fallback" if procedures else f"withheld ({doubts})"
         elif plan["choices"]:
             answer = "choices"
-            found += oracle.check_choices(kept)
+            found += oracle.check_choices(kept.values())
+            if not plan["needs_choice"]:
+                found.append("open choice: needs_choice is false")
             if earlier:
-                found += report(
-                    "avoidable loss in every choice", min((earlier.wanted - k for k in kept), key=len)
-                )
+                lost = min((earlier.supplied - each for each in kept.values()), key=len)
+                found += report("avoidable loss in every choice", lost)
+            label = self.chooser.choice(sorted(procedures))
+            faults = self.choose(name, oracle, procedures[label], kept[label], results[label])
+            found += [f"{fault} in {label}" for fault in faults]
         elif plan["steps"]:
             answer = "plan that changes " + ("files" if list_operations(plan) else "no file")
-            answer += ", with an alternative" * ("alternative" in procedures)
-            found += report("copy restored without a choice", set() if earlier else kept[0] - oracle.on_disks)
+            if "alternative" in procedures:
+                answer += ", with an alternative"
+            if not earlier:
+                found += report(
+                    "copy restored without a choice", kept["plan"] & oracle.supplied - oracle.on_disks
+                )
         else:
             answer, found = "nothing", ["no plan: and no reason"]
         self.answers.append(f"{name}: {answer}")
@@ -132,9 +190,9 @@ class Trial:
             any(self.perform(hosts, *each) for each in operations[count:])
 
     def run(self):
-        truth = draw_ensemble(self.random, hosts := self.folder / "first", self.second)
+        truth = draw_ensemble(self.random, hosts := self.folder / "first", self.second, self.third)
         self.events, self.answers = truth.events, [f"{len(truth.disks)} voters", *truth.features]
-        plan = self.ask("first", hosts, hosts, oracle := Oracle(truth, hosts))
+        plan = self.ask("first", hosts, oracle := Oracle(truth, hosts))
         procedures = filter(None, [plan, plan.get("alternative"), *plan["choices"]])
         if not self.faults and (changes := list(filter(None, map(list_operations, procedures)))):
             again = recording = shutil.copytree(hosts, self.folder / "second")
@@ -143,11 +201,5 @@ class Trial:
                 self.events.append("collect")
                 recording = collect(again, self.folder / "second-collected")
                 oracle = Oracle(truth, collect(hosts, self.folder / "first-collected"))
-            self.ask(
-                "second",
-                again,
-                recording,
-                Oracle(truth, recording, is_interrupted=True),
-                oracle if plan["steps"] else None,
-            )
+            self.ask("second", again, Oracle(truth, recording), None if plan["choices"] else oracle)
         return self
