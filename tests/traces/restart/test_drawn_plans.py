@@ -6,13 +6,16 @@ from random import Random
 
 import pytest
 
-from tests.traces.restart.drawn.generator import Ensemble
+from tests.traces.restart.drawn.ensemble import Ensemble, Txn
+from tests.traces.restart.drawn.generator import start
 from tests.traces.restart.drawn.loader import load_disks
+from tests.traces.restart.drawn.loss_lines import LossLines
 from tests.traces.restart.drawn.oracle import Oracle
 from tests.traces.restart.drawn.trial import Trial
+from tests.traces.restart.drawn.writer import BACKUP, Writer
 
-TAIL = 0x100000002
-NAMED = [{"first": hex(TAIL), "last": hex(TAIL)}]
+TAIL = Txn(1, 0x100000002)
+NO_WRITES = {"count": 0, "is_count_exact": True, "first_time": None, "last_time": None, "paths": []}
 # Seeds that have found faults.
 WITH_FEATURES = (50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138, 51106, 51132, 51146)
 WITH_FEATURES += (60028, 60034, 60083, 60105, 60115, 60341, 61021, 61032, 61132, 61137, 61314)
@@ -50,33 +53,28 @@ WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 
 )
 @pytest.mark.parametrize("seed", [*range(14), *WITHOUT_FEATURES, *WITH_FEATURES])
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
-    trial = Trial(seed, tmp_path, has_features=seed not in WITHOUT_FEATURES).run()
+    has_incidents = seed not in WITH_FEATURES + WITHOUT_FEATURES
+    trial = Trial(
+        seed, tmp_path, has_features=seed not in WITHOUT_FEATURES, has_incidents=has_incidents
+    ).run()
     assert not trial.faults, trial.events
-
-
-def join(truth, epoch, sids):
-    truth.bases[epoch] = truth.disks[sids[0]].last
-    truth.established.add(epoch)
-    for sid in sids:
-        truth.disks[sid].current = truth.disks[sid].accepted = epoch
-        truth.disks[sid].logs.append([])
 
 
 @pytest.fixture
 def truth():
-    """Three servers have one transaction, and only server 1 has TAIL. Each transaction creates a znode."""
+    """Three servers have one transaction, and only server 3 has TAIL. Each transaction creates a znode."""
     truth = Ensemble(Random(0), 3)
-    join(truth, 1, [1, 2, 3])
-    for sids in ([1, 2, 3], [1]):
-        zxid = truth.propose(truth.disks[1])
+    start(truth, [1, 2, 3])
+    for sids in ([1, 2, 3], [3]):
+        txn = truth.propose(truth.disks[3])
         for sid in sids:
-            truth.disks[sid].append(zxid)
+            truth.disks[sid].append(txn)
     return truth
 
 
 def write(truth, hosts):
     for sid in truth.disks:
-        truth.write_server(hosts, sid)
+        Writer(truth).write_server(hosts, sid)
     return Oracle(truth, hosts)
 
 
@@ -84,53 +82,115 @@ def list_kinds(faults):
     return {fault.partition(":")[0] for fault in faults}
 
 
-def judge(oracle, hosts, order, count, *, is_choice=False, **loss):
-    steps = [{"kind": "start", "servers": group} for group in order]
-    steps.append({"kind": "verify", "znode_count": count, "min_znode_count": count})
-    procedure = {"steps": steps, "loss": {"ranges": [], "after": None} | loss}
-    return list_kinds(oracle.check_procedure(load_disks(hosts), procedure, is_choice=is_choice))
+def list_steps(order, count):
+    starts = [{"kind": "start", "servers": group} for group in order]
+    return [*starts, {"kind": "verify", "znode_count": count, "min_znode_count": count}]
+
+
+def judge(oracle, order, count):
+    disks, steps = load_disks(oracle.truth, oracle.recording), list_steps(order, count)
+    return list_kinds([*oracle.check_service(disks, steps), *oracle.check_plan(disks, steps)])
 
 
 @pytest.mark.parametrize(
-    ("order", "count", "ranges", "kinds"),
+    ("order", "count", "kinds"),
     [
-        ([[1, 2], [3]], 7, [], set()),
-        ([[1, 2], [3]], 6, [], {"wrong node count"}),
-        ([[1], [2, 3]], 7, [], {"no service"}),
-        ([[2, 3], [1]], 6, [], {"avoidable loss", "unnamed loss"}),
-        ([[1, 2, 3]], 7, NAMED, {"avoidable loss", "wrong node count"}),
+        ([[2, 3], [1]], 7, set()),
+        ([[2, 3], [1]], 6, {"wrong node count"}),
+        ([[3], [1, 2]], 7, {"no service"}),
+        ([[1, 2], [3]], 6, {"loss without a choice"}),
+        ([[1, 2, 3]], 7, {"loss without a choice", "wrong node count"}),
     ],
 )
-def test_oracle_tries_each_permitted_order(truth, tmp_path, order, count, ranges, kinds):
-    assert judge(write(truth, tmp_path), tmp_path, order, count, ranges=ranges) == kinds
-
-
-def test_oracle_rejects_a_source_with_a_discarded_tail(truth, tmp_path):
-    join(truth, 2, [2, 3])
-    oracle = write(truth, tmp_path)
-    assert not judge(oracle, tmp_path, [[1, 2, 3]], 6)
-    assert list_kinds(oracle.check_choices([{TAIL - 1}, {TAIL - 1, TAIL}])) == {"needless choice"}
-    for name in ("s2", "s3"):
-        shutil.copytree(tmp_path / "s1/data", tmp_path / name / "data", dirs_exist_ok=True)
-    assert judge(oracle, tmp_path, [[1, 2, 3]], 7) == {"discarded write returns", "reused epoch"}
-    assert judge(oracle, tmp_path, [[1, 2, 3]], 7, is_choice=True) == {"unnamed return", "reused epoch"}
-
-
-def test_oracle_demands_a_choice_if_the_later_epoch_may_not_be_established(truth, tmp_path):
-    join(truth, 2, [2])
-    oracle = write(truth, tmp_path)
-    assert judge(oracle, tmp_path, [[2, 3], [1]], 6, ranges=NAMED) == {"avoidable loss"}
-    assert not judge(oracle, tmp_path, [[2, 3], [1]], 6, is_choice=True, ranges=NAMED)
+def test_oracle_tries_each_permitted_order(truth, tmp_path, order, count, kinds):
+    assert judge(write(truth, tmp_path), order, count) == kinds
 
 
 def test_oracle_rejects_a_wrong_follower(truth, tmp_path):
-    truth.disks[3].take_snapshot(is_wrong=True)
-    assert judge(write(truth, tmp_path), tmp_path, [[1, 2], [3]], 7) == {"wrong tree"}
+    truth.disks[1].take_snapshot(is_wrong=True)
+    assert judge(write(truth, tmp_path), [[2, 3], [1]], 7) == {"wrong tree"}
 
 
-def test_oracle_demands_that_the_first_choice_keeps_a_later_copy(truth, tmp_path):
-    truth.copies[1], truth.disks[1] = truth.disks[1], deepcopy(truth.disks[2])
-    oracle, choices = write(truth, tmp_path), [{TAIL - 1, TAIL}, {TAIL - 1}]
-    assert not list_kinds(oracle.check_choices(choices))
-    assert list_kinds(oracle.check_choices(choices[::-1])) == {"first choice omits the copy"}
-    assert list_kinds(oracle.check_choices(choices[1:])) == {"avoidable loss in every choice"}
+def test_oracle_accepts_no_plan_for_an_omitted_tail(truth, tmp_path):
+    start(truth, [1, 2])
+    oracle = write(truth, tmp_path)
+    assert judge(oracle, [[1, 2, 3]], 6) == {"loss without a choice"}
+    assert list_kinds(oracle.check_choice(oracle.disks, list_steps([[1, 2, 3]], 6))) == {"left to a TRUNC"}
+    for name in ("s1", "s2"):
+        shutil.copytree(tmp_path / "s3/data", tmp_path / name / "data", dirs_exist_ok=True)
+    assert judge(oracle, [[1, 2, 3]], 7) == {"revival without a choice", "reused epoch"}
+
+
+def test_oracle_ignores_a_tail_that_a_snap_has_superseded(truth, tmp_path):
+    leader = truth.disks[start(truth, [1, 2])[0]]
+    leader.append(truth.propose(leader))
+    truth.send_snapshot(3, leader)
+    oracle = write(truth, tmp_path)
+    assert TAIL in oracle.logged - oracle.supplied
+
+
+def test_oracle_demands_a_choice_for_each_history_and_no_other(truth, tmp_path):
+    kept = [truth.histories[truth.disks[sid].last] for sid in (1, 3)]
+    assert list_kinds(write(truth, tmp_path / "lagging").check_choices(kept)) == {"needless choice"}
+    start(truth, [1, 2])
+    oracle = write(truth, tmp_path / "omitted")
+    assert not list_kinds(oracle.check_choices(kept))
+    for each in kept:
+        assert list_kinds(oracle.check_choices([each])) == {"missing choice"}
+
+
+def test_oracle_rejects_a_pass_if_a_plain_start_loses_chosen_writes(truth, tmp_path):
+    oracle = write(truth, tmp_path)
+    assert not list_kinds(oracle.check_pass(truth.histories[TAIL]))
+    truth.acknowledged.add(TAIL)
+    assert list_kinds(oracle.check_pass(truth.histories[TAIL]))
+
+
+@pytest.mark.parametrize(
+    ("keys", "value", "kinds"),
+    [
+        (["served_last"], True, set()),
+        (["znode_count"], 7, {"false znode_count"}),
+        (["ignored_copies"], [], {"unnamed copy"}),
+        (["loss", "ranges"], [], {"unnamed loss"}),
+        (["loss", "given_up"], NO_WRITES, {"false given_up count"}),
+        (["loss", "given_up"], NO_WRITES | {"is_count_exact": False}, set()),
+        (["loss", "given_up", "count"], 2, {"false given_up count"}),
+        (["loss", "given_up", "first_time"], 0, {"false given_up times"}),
+        (["loss", "given_up", "paths"], ["/victim"], {"false given_up path"}),
+        (["loss", "brought_back", "count"], 1, {"false brought_back count"}),
+    ],
+)
+def test_oracle_rejects_a_false_line_of_a_choice(truth, tmp_path, keys, value, kinds):
+    truth.copies[3][BACKUP], truth.disks[3] = truth.disks[3], deepcopy(truth.disks[2])
+    start(truth, [1, 2, 3])
+    oracle, time = write(truth, tmp_path), truth.times[TAIL]
+    writes = NO_WRITES | {"count": 1, "first_time": time, "last_time": time, "paths": [truth.paths[TAIL]]}
+    loss = {
+        "ranges": [{"first": hex(TAIL.zxid), "last": hex(TAIL.zxid)}],
+        "after": None,
+        "is_other_history": False,
+    }
+    part = choice = {
+        "steps": list_steps([[1, 2, 3]], 6),
+        "ignored_copies": [f"s3/data/{BACKUP}"],
+        "loss": loss | {"given_up": writes, "brought_back": dict(NO_WRITES)},
+    }
+    for key in keys[:-1]:
+        part = part[key]
+    part[keys[-1]] = value
+    assert list_kinds(LossLines(oracle, choice, oracle.disks[1]).check()) == kinds
+
+
+def test_oracle_rejects_a_choice_that_hides_a_revival(truth, tmp_path):
+    start(truth, [1, 2])
+    oracle = write(truth, tmp_path)
+    loss = {
+        "ranges": [],
+        "after": None,
+        "is_other_history": False,
+        "given_up": NO_WRITES,
+        "brought_back": NO_WRITES,
+    }
+    faults = LossLines(oracle, {"served_last": True, "loss": loss}, oracle.disks[3]).check()
+    assert list_kinds(faults) == {"false brought_back count", "false served_last"}

@@ -53,6 +53,9 @@ class Image:
         self.current = epochs.get("currentEpoch", self.last >> 32)
         self.accepted = epochs.get("acceptedEpoch", self.last >> 32)
         self.epoch = max(self.current, self.last >> 32)
+        self.has_damaged_epoch = bool(self.last) and not self.last >> 32 <= epochs.get(
+            "currentEpoch", -1
+        ) <= epochs.get("acceptedEpoch", -1)
         is_readable = all(logs) and bool(self.snapshots or not logs)
         self.can_start = is_readable and self.last >> 32 <= self.current <= self.accepted
 

@@ -20,10 +20,8 @@ class LossLines:
         yield from self.check_ignored_copies()
         if self.procedure.get("served_last") and not any(map(self.continues, self.list_last_epochs())):
             yield "false served_last: a later epoch had another history"
-        if (count := self.procedure.get("znode_count")) not in (
-            None,
-            self.procedure["steps"][-1]["znode_count"],
-        ):
+        count = self.procedure.get("znode_count")
+        if count is not None and count != self.procedure["steps"][-1]["znode_count"]:
             yield f"false znode_count: {count} is not that of the last step"
 
     def check_given_up(self):
@@ -38,8 +36,11 @@ class LossLines:
 
     def check_brought_back(self):
         oracle = self.oracle
-        certain = oracle.discarded & self.kept
+        later = (each for each in oracle.images if each.epoch > self.leader.epoch)
+        certain = unite(map(oracle.list_omitted, later)) & oracle.discarded & self.kept
         possible = unite(self.list_seemingly_omitted(each) for each in oracle.images)
+        if oracle.may_hide_epoch:
+            possible |= unite(self.kept - each.loaded for each in oracle.images)
         if self.procedure.get("folder"):
             certain |= self.kept & oracle.supplied - unite(each.history for each in oracle.disks.values())
             possible |= unite(self.kept - each.loaded for each in oracle.disks.values())

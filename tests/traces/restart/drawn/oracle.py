@@ -41,6 +41,8 @@ class Oracle:
         self.supplied = unite(each.loaded for each in images)
         self.on_disks = unite(each.loaded for each in self.disks.values())
         self.logged = unite(each.logged for each in images)
+        # A damaged epoch file may hide a later epoch, whose history is then unknown.
+        self.may_hide_epoch = any(each.has_damaged_epoch for each in images)
         self.omitted = unite(map(self.list_omitted, images))
         # An epoch that no quorum has joined discards nothing, but only a later epoch can show that.
         self.discarded = unite(
@@ -109,8 +111,9 @@ class Oracle:
         for sid, disk in disks.items():
             if not disk.can_start:
                 yield f"no service: server {sid} cannot start"
-            elif self.is_evidently_wrong(disk) and not self.is_completed(disk, elect(disks, steps)):
-                if not (may_be_partial and self.is_partial(disk)):
+            elif self.is_evidently_wrong(disk):
+                is_excused = may_be_partial and self.is_partial(disk)
+                if not is_excused and not self.is_completed(disk, elect(disks, steps)):
                     yield f"wrong tree: server {sid}"
         accepted = max(each.accepted for each in self.images)
         established = {each.number for each in self.truth.epochs if each.is_established}
@@ -151,7 +154,7 @@ class Oracle:
         """Yield the faults of a list of choices, given the transactions that each keeps."""
         sound = list(filter(self.is_sound, self.images))
         is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
-        if is_complete and not self.omitted and self.supplied <= self.logged:
+        if is_complete and not (self.omitted or self.may_hide_epoch) and self.supplied <= self.logged:
             yield "needless choice: one disk has everything"
         for image in sound:
             unwanted = self.list_omitted(image) if image.epoch == self.epoch else set()

@@ -46,6 +46,22 @@ def collect(hosts, recording):
     return recording
 
 
+def start_servers(truth, hosts, steps):
+    """Change the files as an idle epoch does. A server that lags gets those of the leader."""
+    disks = load_disks(truth, hosts)
+    leader, epoch = next(elect(disks, steps))
+    source = next(hosts / f"s{sid}" for sid in disks if disks[sid] is leader)
+    for sid, disk in disks.items():
+        home = hosts / f"s{sid}"
+        if disk.head != leader.head:
+            for folder in source.glob("data*/version-2"):
+                shutil.rmtree(target := home / folder.relative_to(source), ignore_errors=True)
+                shutil.copytree(folder, target)
+        (home / "data/version-2").mkdir(exist_ok=True)
+        for name in ("currentEpoch", "acceptedEpoch"):
+            (home / "data/version-2" / name).write_text(str(epoch))
+
+
 def has_data(recording):
     return any(recording.glob("**/version-2*/*"))
 
@@ -94,9 +110,8 @@ class Trial:
     def check_restart(self, name, recording, **options):
         """Return whether `check restart` passes, and its plan."""
         result = zabcheck.check("restart", {"recording": recording, "release": RELEASE, **options})
-        plan = serialize_plan(result.plan)
-        (self.folder / f"{name}.json").write_text(json.dumps(plan, indent=1))
-        return result.verdict == "holds", plan
+        (self.folder / f"{name}.json").write_text(text := json.dumps(serialize_plan(result.plan), indent=1))
+        return result.verdict == "holds", json.loads(text)
 
     def choose(self, name, oracle, choice, kept, after):
         """Yield the faults of naming a choice, and of settling it. ``after`` has the result of its steps."""
@@ -122,10 +137,10 @@ class Trial:
                     shutil.rmtree(folder)
                 else:
                     yield f"false given_up_folders: {folder.relative_to(settled)} does not exist"
-        if has_data(settled):
-            _, plan = self.check_restart(f"{name}-settled", settled)
-            if plan["needs_choice"] and not plan["doubts"]:
-                yield "asked again: after the steps, without the folders that they give up"
+        start_servers(oracle.truth, settled, choice["steps"])
+        _, plan = self.check_restart(f"{name}-settled", settled)
+        if plan["needs_choice"] and not plan["doubts"]:
+            yield "asked again: after the steps, without the folders that they give up"
 
     def ask(self, name, hosts, oracle, earlier=None):
         """Check and return the plan. ``earlier`` is the oracle of an interrupted plan, whose demands still hold."""
