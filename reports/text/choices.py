@@ -35,7 +35,7 @@ def list_choice_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
     else:
         yield "Action", f"start no server yet: {_explain_question(plan.choices)}, so {request}"
     yield from ((f"Keep {each.name}", _describe_choice(each, plan)) for each in plan.choices)
-    if any(each.served_last and _gives_up_data(each.loss) for each in plan.choices):
+    if any(each.served_last and each.loss.given_up for each in plan.choices):
         yield (
             "Caution",
             (
@@ -64,7 +64,10 @@ def _explain_question(choices: Sequence[Procedure]) -> str:
 
 
 def describe_source(choice: Procedure) -> str:
-    name = f"the copy {choice.folder}" if choice.folder else f"server {choice.source}"
+    name = f"server {choice.source}"
+    if choice.folder:
+        is_ambiguous = "@" in choice.name  # see `name_choices`
+        name = f"the copy {choice.folder if is_ambiguous else name_folder(choice.folder)} of {name}"
     if choice.snapshot_source is None:
         return f"the data of {name}"
     return f"the logs of {name} with a snapshot of server {choice.snapshot_source}"

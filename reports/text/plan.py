@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_advice
 from zabcheck.reports.text.choices import describe_loss, describe_source, list_choice_fields
-from zabcheck.reports.text.load_faults import format_paths
 from zabcheck.reports.text.plan_steps import describe_steps
 from zabcheck.reports.text.restart import describe_doubts, describe_remedies, list_disk_assumptions
 
@@ -29,8 +28,6 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
             "Not used",
             "commits were lost earlier, and no step restores them; `zabcheck validate` names their copies",
         )
-    if plan.ignored_copies:
-        yield "Not used", f"this plan gives up writes in {format_paths(plan.ignored_copies)}"
 
 
 def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, str]:

@@ -31,6 +31,10 @@ def assert_same_action(text, document):
         text = text.replace(" No plan: ", " Reason: ")
     elif plan := document["plan"]:
         steps = plan["steps"] or next((choice["steps"] for choice in plan["choices"]), [])
+        if plan["needs_choice"]:
+            assert " 1. Stop " not in text
+            assert all(f" Keep {choice['name']}: " in text for choice in plan["choices"])
+            steps = []
         assert all(f" {step['number']}. " in text for step in steps)
         assert all((each["command"] or "") in text for step in steps for each in step["operations"])
         assert all(step["text"] in action["text"] for step in plan["steps"])
@@ -89,9 +93,11 @@ def test_json_names_the_file_to_copy(capsys):
 
 @pytest.mark.slow
 def test_a_record_that_all_servers_reject_needs_a_larger_buffer_on_every_server(capsys):
-    action = run(DATA / "operators/large-close-session.tar.gz", capsys)
-    assert "raise -Djute.maxbuffer to one value above 2408048 on every server" in action["text"]
+    recording = DATA / "operators/large-close-session.tar.gz"
     # Server 3 has a transaction that the last epoch omits.
+    assert run(recording, capsys)["kind"] == "choose_data"
+    action = run_validate(recording, capsys, "--keep", "2")[2]["action"]
+    assert "raise -Djute.maxbuffer to one value above 2408048 on every server" in action["text"]
     assert action["text"].startswith("stop all servers, keep them stopped, and back up")
 
 
