@@ -1,5 +1,6 @@
 """Compares what a procedure says about its loss with the history that its steps keep."""
 
+from tests.traces.restart.drawn.ensemble import VICTIM
 from tests.traces.restart.drawn.oracle import report, unite
 
 
@@ -67,8 +68,11 @@ class LossLines:
             is_covered = len(within) >= line["count"] and (certain <= within or not line["is_count_exact"])
             if not is_covered or not {first, last} <= {times[txn] for txn in within}:
                 yield f"false {key} times: {first} to {last}"
+        written = {paths[txn] for txn in possible}
+        if not all(map(self.oracle.is_sound, (each for each in self.oracle.images if each.last))):
+            written.add(VICTIM)  # a wrong tree lacks its creation
         for path in line["paths"]:
-            if path not in {paths[txn] for txn in possible} or not self.differs(path):
+            if path not in written or not self.differs(path):
                 yield f"false {key} path: {path}"
 
     def differs(self, path):

@@ -124,11 +124,12 @@ class Trial:
             self.answers.append(f"{name}: passes with --keep")
             yield from oracle.check_pass(kept)
         settled = shutil.copytree(after, self.folder / f"{name}-settled")
+        is_collected = oracle.recording.name.endswith("collected")
         for each in choice["steps"][-1]["given_up_folders"]:
             home = settled / f"s{each['server']}"
             if not each["is_copy"]:
                 folders = [home / each["path"]]
-            elif oracle.recording.name.endswith("collected"):  # `collect` merges dataDir and dataLogDir
+            elif is_collected:  # `collect` merges dataDir and dataLogDir
                 folders = list(home.glob(f"data*/{Path(each['path']).name}"))
             else:
                 folders = [settled / (oracle.recording / each["path"]).relative_to(oracle.recording)]
@@ -138,6 +139,8 @@ class Trial:
                 else:
                     yield f"false given_up_folders: {folder.relative_to(settled)} does not exist"
         start_servers(oracle.truth, settled, choice["steps"])
+        if is_collected:
+            settled = collect(settled, self.folder / f"{name}-settled-collected")
         _, plan = self.check_restart(f"{name}-settled", settled)
         if plan["needs_choice"] and not plan["doubts"]:
             yield "asked again: after the steps, without the folders that they give up"
@@ -168,6 +171,8 @@ class Trial:
             found.append("open choice: with a pass or with steps")
         if doubts := ", ".join(sorted({doubt["kind"] for doubt in plan["doubts"]})):
             answer = f"withheld ({doubts}), with a fallback" if procedures else f"withheld ({doubts})"
+            if "rejected plan" in doubts:
+                found.append("rejected plan: the last check disagrees with the planner")
         elif plan["choices"]:
             answer = "choices"
             found += oracle.check_choices(kept.values())
