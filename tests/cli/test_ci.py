@@ -155,7 +155,6 @@ def read_logs(folder: Path) -> dict[Path, list[bytes]]:
     [
         pytest.param("activation-without-quorum", "ActivationSupport", marks=pytest.mark.long),
         ("activation-repeated-by-another", "Leadership2"),
-        pytest.param("activation-without-the-leader", "ActivationSupport", marks=pytest.mark.long),
     ],
 )
 def test_a_rejected_recording_points_at_the_line_that_was_changed(

@@ -37,15 +37,6 @@ def activation_with_observers(folder: Path, random: Random) -> bool:
     return line_match is not None
 
 
-@mutation("log", "A leader always counts its own acknowledgement of NEWLEADER.")
-def activation_without_the_leader(folder: Path, random: Random) -> bool:
-    line_match = artefacts.pick(random, artefacts.places(folder, artefacts.ACTIVATED))
-    if line_match:
-        others = [sid for sid in artefacts.voters(folder) if sid != line_match.sid]
-        artefacts.set_group(folder, line_match, "sids", ", ".join(map(str, others)))
-    return line_match is not None
-
-
 @mutation("log", "Two leaders cannot activate one epoch, because their quorums would intersect.")
 def activation_repeated_by_another(folder: Path, random: Random) -> bool:
     matches = artefacts.places(folder, artefacts.ACTIVATED)

@@ -71,7 +71,9 @@ class Epoch:
 
     @property
     def members(self) -> frozenset[int]:
-        return self.supporters.union(self.learners)
+        # The other supporters may have formed the quorum before the leader counted itself.
+        leader = self.activation.server if self.activation and self.supporters else None
+        return self.supporters.union(self.learners, () if leader is None else (leader,))
 
 
 class EpochOrder(Rule):

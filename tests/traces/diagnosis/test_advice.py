@@ -38,7 +38,8 @@ def assert_same_action(text, document):
         assert all(f" {step['number']}. " in text for step in steps)
         assert all((each["command"] or "") in text for step in steps for each in step["operations"])
         assert all(step["text"] in action["text"] for step in plan["steps"])
-        assert plan["steps"] or f"Action: {action['text']}" in text.replace(" Also: ", "; ")
+        without_choices = re.sub(r" Keep \S+: .*?(?= Also: | Assumes: )", "", text)
+        assert plan["steps"] or f"Action: {action['text']}" in without_choices.replace(" Also: ", "; ")
         return
     for label, key in (("Action", "text"), ("Requires", "requires"), ("Assumes", "assumes")):
         shown = re.findall(rf"\b{label}: (.*?)(?= [A-Z][a-z]+: | Timeline for |$)", text)

@@ -124,11 +124,6 @@ VIOLATIONS = [
         FindingKind.ACTIVATION_WITHOUT_QUORUM,
         change("s3/log", Activated, 0, supporters=(3,)),
     ),
-    (
-        "ActivationSupport",
-        FindingKind.ACTIVATION_WITHOUT_QUORUM,
-        change("s3/log", Activated, 0, supporters=(1, 2)),
-    ),
     ("ActivationSupport", FindingKind.UNCONNECTED_SUPPORTERS, change("s3/log", LearnerCame, 0, learner=2)),
     ("ActivationSupport", FindingKind.TOO_FEW_NEWLEADERS, drop("s1/log", NewleaderReceived, 0, 1)),
     ("EpochsMonotone", FindingKind.EPOCH_DECREASED, change("s3/log", Activated, 0, epoch=5)),
@@ -169,6 +164,15 @@ def test_accepts_interrupted_update_of_current_epoch() -> None:
     story = legal()
     change("s1/disk", Epochs, 0, current=1, updating=True)(story)
     assert story.outcome().findings == ()
+
+
+def test_the_learners_may_form_the_quorum_before_the_leader_counts_itself() -> None:
+    story = legal()
+    story.find("s3/log", Activated, 0)["supporters"] = (1, 2)
+    kinds = {finding.kind for finding in story.outcome().findings}
+    # In this story, server 2 has not connected.
+    assert FindingKind.UNCONNECTED_SUPPORTERS in kinds
+    assert FindingKind.ACTIVATION_WITHOUT_QUORUM not in kinds
 
 
 def test_legal_recording_conforms() -> None:
