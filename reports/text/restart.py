@@ -29,9 +29,26 @@ _DOUBTS = {
         "{detail}",
         "copy the files again, following links, or remove one that no server reads",
     ),
+    DoubtKind.DUPLICATE_ID: (
+        "{detail}",
+        (
+            "set each server's myid to the N of its own server.N line, collect again, and remove from the recording "
+            "any text log that was written under a wrong id"
+        ),
+    ),
     DoubtKind.SERVER_LISTS: (
         "{detail}",
-        "find the server list in force, and pass its zoo.cfg to `zabcheck check restart` with --quorum FILE",
+        (
+            "find the server list in force, put it on every server that will start, collect all servers again, and "
+            "pass its zoo.cfg to `zabcheck check restart` with --quorum FILE"
+        ),
+    ),
+    DoubtKind.OTHER_SERVER_LIST: (
+        "{servers} would not start with the servers and addresses of the given zoo.cfg",
+        (
+            "put that server list on every server that will start, in its zoo.cfg or its zoo.cfg.dynamic.* files, "
+            "and collect all servers again"
+        ),
     ),
     DoubtKind.PENDING_RECONFIG: (
         "the reconfiguration {detail} is pending, which is not modeled",
@@ -280,8 +297,8 @@ def list_disk_assumptions(result: RestartResult, release: str, *, is_plan: bool 
         yield "the trees are right, and a leader that lacked znodes wrote the digests that they fail"
     if result.moved_logs:
         yield f"the copies have all files that were moved out of {format_servers(result.moved_logs)}"
-    if result.is_config_given:
-        yield "each server that starts has the server.N lines of the given zoo.cfg"
+    if result.without_config:
+        yield f"the server.N lines of {format_servers(result.without_config)} are those of the given zoo.cfg"
     if result.is_release_assumed:
         yield f"the release is {release} (see --release)"
     if result.longest_record:

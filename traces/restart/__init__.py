@@ -13,7 +13,8 @@ collect its values, which are then grouped by the first quorum.
 `lost_znodes`      the znodes that a tree has lost since an older snapshot
 `sources`          the data that every server can get
 `epochs`           the epochs that were used or established
-`setup`            configurations and files that do not allow a search
+`server_lists`     the servers that would start with other members or addresses
+`setup`            other settings and files that do not allow a search
 `doubts`           data that does not allow a search, or a pass
 `abstraction`      the scope of the model ``restart``
 `problem`          the disks, and the input of each search

@@ -11,7 +11,7 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.ranges import Ranges, Span
-from zabcheck.traces.restart.setup import list_loaded_configs
+from zabcheck.traces.restart.server_lists import list_loaded_configs
 from zabcheck.traces.results.restart import (
     DiskKind,
     ServerDisk,

@@ -21,7 +21,8 @@ from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
-from zabcheck.traces.restart.setup import check_addresses, check_setup, list_unread_data
+from zabcheck.traces.restart.server_lists import check_loaded_lists, list_without_config
+from zabcheck.traces.restart.setup import check_setup, list_duplicate_ids, list_unread_data
 from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.restart.steps import get_server_name
 from zabcheck.traces.results.recovery import LoadFaults
@@ -229,6 +230,9 @@ class StoppedEnsemble:
             has_unfinished_copy=self.recording.has_unfinished_copy,
             moved_logs=tuple(self.copies.completed) if has_copies else (),
             is_config_given=self.recording.is_config_given,
+            without_config=list_without_config(self.recording, [each.server for each in starting])
+            if self.recording.is_config_given
+            else (),
             build=self.reader.real_build.name if self.reader.real_build else None,
         )
         bounds: dict[str, Any] = {"release": members.release}
@@ -258,6 +262,8 @@ class StoppedEnsemble:
         self, disks: Mapping[int, Disk], *, has_data: bool, is_strict: bool
     ) -> tuple[Doubt, ...]:
         """Return the doubts that prevent a search."""
+        if duplicates := tuple(list_duplicate_ids(self.recording)):
+            return duplicates  # every other doubt may come from taking one server's files for another's
         members, starting = self.recording.members, self.list_starting(disks)
         sids = frozenset(disk.server for disk in starting)
         started = [disk for sid, disk in disks.items() if sid not in self.down]
@@ -356,7 +362,7 @@ class StoppedEnsemble:
         else:
             yield from self._list_later_logs()
         yield from list_unread_data(self.recording)
-        yield from check_addresses(self.recording)
+        yield from check_loaded_lists(self.recording, disks.keys() - self.down)
         found = self.found | dict(self._list_filled()) | copies.completed if has_copies else self.found
         doubts = [*list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)]
         yield from doubts

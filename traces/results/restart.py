@@ -107,6 +107,7 @@ class DoubtKind(StrEnum):
 
     # These prevent the search.
     UNREADABLE = "unreadable input"
+    DUPLICATE_ID = "duplicate id"
     SERVER_LISTS = "differing server lists"
     PENDING_RECONFIG = "pending reconfiguration"
     UNREAD_FOLDER = "unread folder"
@@ -128,6 +129,7 @@ class DoubtKind(StrEnum):
     GAP = "gap"
     UNLINKED_LOGS = "unlinked logs"
     UNKNOWN_VOTERS = "unknown voters"
+    OTHER_SERVER_LIST = "other server list"
     CANNOT_START = "cannot start"
     UNSEEN_COMMITS = "unseen commits"
     REPLACED_HISTORY = "replaced history"
@@ -198,7 +200,7 @@ class RestartResult:
     with_gzipped_logs: tuple[int, ...] = ()
     """The servers whose transaction logs are assumed to be compressed only in the recording."""
     is_config_given: bool = False
-    """Whether the caller's server list replaces those in the recording."""
+    """Whether the caller has named the server list in force."""
     build: str | None = None
     """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
     moved_logs: tuple[int, ...] = ()
@@ -211,6 +213,8 @@ class RestartResult:
     """Whether the search has accepted a mismatch that `DigestMismatch.may_be_leaders`."""
     accepted: tuple[ZxidRange, ...] = ()
     """The transactions that the operator has chosen to give up."""
+    without_config: tuple[int, ...] = ()
+    """The servers that are assumed to start with the caller's server list, because the recording lacks theirs."""
 
     @property
     def unaccepted_drops(self) -> tuple[ZxidRange, ...]:

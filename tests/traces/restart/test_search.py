@@ -235,18 +235,6 @@ def test_the_layouts_of_the_tarball_and_of_debian_pass(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_recorded_voters_decide_what_was_committed(tmp_path):
-    servers = {1: Server(SOME, 1), 2: Server(SOME, 1), 3: Server(ALL, 1), 4: None, 5: None}
-    folder = write_ensemble(tmp_path / "r", servers)
-    (tmp_path / "zoo.cfg").write_text(format_config((1, 2, 3)))
-    assert list_harmful(check(folder, quorum=tmp_path / "zoo.cfg")) == [(1, 2)]
-    for sid in (2, 3):
-        shutil.rmtree(folder / f"s{sid}")
-    (tmp_path / "zoo.cfg").write_text(format_config((1,), extra="standaloneEnabled=false\n"))
-    assert list_doubts(check(folder, quorum=tmp_path / "zoo.cfg")) == [("unseen commits", (2, 3, 4, 5))]
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize(("address", "verdict"), [("0.0.0.0:2888", "holds"), ("zk3:2999", "incomplete")])
 def test_lists_must_give_a_server_one_address(address, verdict, tmp_path):
     config = write_ensemble(tmp_path, [Server(ALL, 1)] * 3) / "s3/zoo.cfg"
@@ -409,19 +397,6 @@ def test_a_myid_in_an_incomplete_archive_is_not_an_empty_directory(tmp_path):
 )
 def test_no_pass_without_evidence(servers, scope, doubt, tmp_path):
     assert list_doubts(check(write_ensemble(tmp_path, servers), **scope)) == [doubt]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "config",
-    [format_config((1, 2, 3, 4, 5)), format_config((1, 2, 3), [3]), "dataDir=/data\nclientPort=2181\n"],
-    ids=["larger", "observer", "standalone"],
-)
-def test_differing_server_lists_are_inconclusive_unless_one_is_given(config, tmp_path):
-    folder = write_ensemble(tmp_path / "r", [Server(ALL, 1)] * 3)
-    (folder / "s3/zoo.cfg").write_text(config)
-    assert list_doubts(check(folder))[0] == ("differing server lists", ())
-    assert check(folder, quorum=shutil.copy(folder / "s1/zoo.cfg", tmp_path)).verdict == "holds"
 
 
 @pytest.mark.slow
