@@ -46,6 +46,8 @@ _OPTIONAL_PARTS = (
     "orders",
     "At risk",
 )
+# With these doubts, a table of the disks could mislead.
+_UNKNOWN_DISKS = (DoubtKind.UNREADABLE, DoubtKind.DUPLICATE_ID)
 _MARK_STYLES = {"✓": "green", "!": "yellow", "?": "yellow", "✗": "bold red"}
 
 Row = tuple[str, ...]
@@ -65,7 +67,7 @@ def summarize_restart(
         def print_body(console: Console) -> None:
             if result.plan:
                 print_plan(console, result.plan, is_verbose=is_verbose)
-            if has_disks := "disks" not in omitted and DoubtKind.UNREADABLE not in doubts:
+            if has_disks := "disks" not in omitted and doubts.isdisjoint(_UNKNOWN_DISKS):
                 _print_disks(result, console)
             if has_orders := restart.orders and "orders" not in omitted:
                 rows = _fold_orders(restart, order_row_count)

@@ -60,6 +60,7 @@ HOLDS = (
 # With one of these, even disks that look intact may be unsafe to start.
 FILE_DOUBTS = (
     DoubtKind.UNREADABLE,
+    DoubtKind.DUPLICATE_ID,
     DoubtKind.UNREAD_FOLDER,
     DoubtKind.MISPLACED_FILES,
     DoubtKind.LATER_COPY,
@@ -77,6 +78,7 @@ class RecoveryFacts:
     has_lost_disk: bool = False  # and its server has not caught up since
     is_serving: bool = False
     removed: frozenset[int] = frozenset()  # from the configuration
+    with_other_list: frozenset[int] = frozenset()  # than that of the user's zoo.cfg
     repair: Advice | None = None
     reset: Reset | None = None
     plan: RecoveryPlan | None = None  # possibly withheld
@@ -330,7 +332,7 @@ def _exclude_outsiders(advice: Advice, outcome: Outcome, facts: RecoveryFacts) -
     is_start = advice.kind is AdviceKind.START_PEER
     started = advice.peers if is_start else tuple(sid for sid in (advice.server,) if sid is not None)
     members = tuple(sid for sid in started if sid not in facts.removed)
-    are_lists_in_conflict = (
+    are_lists_in_conflict = not facts.with_other_list.isdisjoint(started) or (
         outcome.incident and outcome.incident.conflict_kind is ConflictKind.DIFFERENT_CONFIGS
     )
     if (are_lists_in_conflict and advice.kind in STARTS) or (started and not members):

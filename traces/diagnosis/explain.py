@@ -28,6 +28,7 @@ from zabcheck.traces.disruptions.bug_signs import list_bug_signs
 from zabcheck.traces.disruptions.builder import add_disruptions
 from zabcheck.traces.history.probes import ROLE_BY_MODE
 from zabcheck.traces.incidents.overwritten_logs import find_overwritten_logs
+from zabcheck.traces.restart.server_lists import list_with_other_config
 from zabcheck.traces.results.incident import EvidenceSource
 from zabcheck.traces.results.restart import DoubtKind
 
@@ -139,6 +140,7 @@ def _collect_facts(outcome: Outcome, recording: OpenRecording, validator: Valida
         has_lost_disk=_has_empty_voter(recording, validator) or _has_older_disk(outcome, validator),
         is_serving=_is_serving(outcome, recording, validator),
         removed=removed,
+        with_other_list=frozenset(list_with_other_config(recording, recording.list_members())),
         tails=validator.omitted_tails,
         unseen_tails=list_unseen_tails(outcome, validator.final_histories, with_known_end),
         pending=find_pending_reconfig(outcome, validator.final_histories, members, validator.final_disks),

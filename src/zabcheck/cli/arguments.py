@@ -56,7 +56,7 @@ RESTART_OPTIONS = {
         "--keep NAME",
         "make this choice of the plan: accept the loss that it names, and print its steps",
     ),
-    "quorum": ("--quorum FILE", "the zoo.cfg with which all servers start (default: those in the recording)"),
+    "quorum": ("--quorum FILE", "a zoo.cfg with the server list in force (default: those in the recording)"),
     "jars": ("--jars DIR", "let the ZooKeeper build in DIR load a temporary copy of each disk (needs Java)"),
     "jvm_flags": (
         "--jvm-flags FLAGS",
