@@ -1,10 +1,12 @@
 """The `kubectl` verbs that read and change a StatefulSet `zk`, with `OrderedReady` and `whenScaled: Delete`.
 
 The working directory has spec.json, pods/POD as each container's root, and claims/POD/NAME. A pod that starts
-ZooKeeper leaves a copy of its files in started/POD.
+ZooKeeper leaves a copy of its files in started/POD. /data and /datalog are the image's anonymous volumes, which are
+deleted with the pod, unless a claim is mounted there. `kubectl exec` fails in a pod with the file /crashes.
 """
 
 import json
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -23,8 +25,33 @@ def merge(old, patch, field=""):
     return {name: value for name, value in merged.items() if value is not None}
 
 
+def create_spec(claims):
+    """Return a StatefulSet with the container's name from Kubernetes' tutorial, and claims for these folders."""
+    container = {
+        "name": "kubernetes-zookeeper",
+        "image": "zookeeper",
+        "command": ["start"],
+        "readinessProbe": {},
+        "volumeMounts": [{"name": name, "mountPath": f"/{name}"} for name in claims],
+    }
+    return {
+        "replicas": 3,
+        "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}},
+        "template": {"spec": {"containers": [container]}},
+    }
+
+
+def select(value, path):
+    """Return the value at a JSONPath of fields and indexes."""
+    for key in re.findall(r"\w+", path):
+        value = value[int(key) if key.isdecimal() else key]
+    return value
+
+
 def create_pods(spec):
-    [container] = spec["template"]["spec"]["containers"]
+    container, *others = spec["template"]["spec"]["containers"]
+    if any("image" not in each for each in others):
+        sys.exit("no pod can be created, because a container has no image")
     is_asleep = container["command"][0] == "sleep"
     for pod in (Path(f"pods/zk-{number}") for number in range(spec["replicas"])):
         if not pod.exists():
@@ -47,7 +74,8 @@ def main(arguments):
     template = spec["template"]
     match arguments:
         case ["get", "statefulset", "zk", "-o", path]:
-            json.dump(spec[path.removeprefix("jsonpath={.spec.").removesuffix("}")], sys.stdout)
+            value = select({"spec": spec}, path.removeprefix("jsonpath="))
+            sys.stdout.write(value if isinstance(value, str) else json.dumps(value))
         case ["describe", "pod", *_]:
             json.dump(template, sys.stdout)
         case ["patch", "statefulset", "zk", "-p", patch]:

@@ -18,7 +18,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.linux("GNU tar and sha256sum")]
 
 ROOT = Path(__file__).parents[2]
 PAGE = (ROOT / "docs/guides/restart-kubernetes.md").read_text(encoding="utf-8")
-SAVE, STOP, PLAN, COPY, RUN, START, FINISH, RESCUE, PUT_BACK = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
+BLOCKS = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
+DEFINE, SAVE, STOP, TEST_CLAIMS, PLAN, KEEP, COPY, SEND, RUN, START, FINISH, RESCUE, MOUNT, PUT_BACK = BLOCKS
 PODS = ("zk-0", "zk-1", "zk-2")
 # A command runs in the pod's folder, with its absolute paths made relative. Mounts are links, which tar must follow.
 KUBECTL = r"""
@@ -47,7 +48,7 @@ def port(tmp_path, monkeypatch):
     """Leave only the mocks and basic tools on the PATH, and yield a port that refuses connections."""
     monkeypatch.chdir(tmp_path)
     (tools := tmp_path / "bin").mkdir()
-    for tool in (*TOOLS.split(), "gzip", "sha256sum", "sleep", "sync", "tar"):
+    for tool in (*TOOLS.split(), "gzip", "sha256sum", "sleep", "sync", "tar", "touch"):
         (tools / tool).symlink_to(shutil.which(tool))
     for name, body in {"kubectl": KUBECTL, "zabcheck": ZABCHECK}.items():
         (tools / name).write_text(f"#!/bin/sh\n{body}\n")
@@ -61,22 +62,16 @@ def port(tmp_path, monkeypatch):
         yield reserved.getsockname()[1]
 
 
-def run(*blocks):
-    """Run blocks of the page, after its definition of the pods."""
-    script = "\n".join([SAVE.splitlines()[0], *blocks])
+def run(*blocks, status=0):
+    """Run blocks of the page, after its definitions."""
+    script = "\n".join([DEFINE, *blocks])
     done = subprocess.run(["sh", "-ec", script], capture_output=True, text=True, check=False, timeout=300)
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert done.returncode == status, done.stdout + done.stderr
     return done.stdout
 
 
 def create_cluster(port, claims):
-    mounts = [{"name": name, "mountPath": f"/{name}"} for name in claims]
-    container = {"name": "zookeeper", "command": ["start"], "readinessProbe": {}, "volumeMounts": mounts}
-    spec = {
-        "replicas": 3,
-        "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}},
-        "template": {"spec": {"containers": [container]}},
-    }
+    spec = mock_statefulset.create_spec(claims)
     shutil.unpack_archive(ROOT / "src/zabcheck/recordings/lost-volume.zip")
     Path("cluster").mkdir()
     with chdir("cluster"):
@@ -100,40 +95,55 @@ def read_files(folder, pattern="*/version-2/*"):
     return {path.name: path.read_bytes() for path in Path(folder).glob(pattern)}
 
 
+def fill(block, values):
+    return "".join(values.get(word, word) for word in re.split(f"({'|'.join(values)})", block))
+
+
 def change_files(step):
-    """Substitute a step's servers, sibling and commands into the page's examples."""
+    """Substitute a step's servers, folders and commands into the page's examples."""
     blocks = []
-    for operation in step["operations"]:
-        names = {"zk-1": PODS[operation["server"] - 1], "COMMAND": operation["command"]}
-        if not operation["command"]:
-            names |= {
-                "zk-2": PODS[step["source"] - 1],
-                "version-2.new-XXXXXX": Path(operation["target"]).name,
-            }
-        words = re.split(f"({'|'.join(names)})", RUN if operation["command"] else COPY)
-        blocks.append("".join(names.get(word, word) for word in words))
+    for each in step["operations"]:
+        if each["command"]:
+            block, values = RUN, {"COMMAND": each["command"]}
+        elif step["kind"] == "restore":
+            block = SEND
+            values = {"SOURCE": each["path"], "TARGET": each["target"], "FILES": " ".join(each["files"])}
+        else:
+            block = COPY
+            values = {"zk-2": PODS[step["source"] - 1], "version-2.new-XXXXXX": Path(each["target"]).name}
+        blocks.append(fill(block, {"zk-1": PODS[each["server"] - 1], **values}))
     run(*dict.fromkeys(blocks))
 
 
-def test_the_recipe_recovers_a_lost_volume(port):
-    spec = create_cluster(port, ["data", "datalog"])
-    Path("cluster/pods/zk-2/crashes").touch()
-    screen = run(SAVE, STOP, PLAN)
-    assert re.search(r"^ +Or\b", screen, re.MULTILINE), screen
-    plan = json.loads(Path("plan.json").read_text())["plan"]
-    assert (plan["doubts"], plan["choices"]) == ([], [])
-    _, *changes, start, _ = plan["alternative"]["steps"]
+def read_plan():
+    return json.loads(Path("plan.json").read_text())["plan"]
+
+
+def follow(steps):
+    """Carry out steps that start all servers together. Return the data files with which each has started."""
+    _, *changes, start, _ = steps
     assert start["servers"] == [1, 2, 3]
     for step in changes:
         change_files(step)
     assert not Path("cluster/started").exists()
     run(START, FINISH)
-    assert json.loads(Path("cluster/spec.json").read_text()) == spec
+    return [read_files(f"cluster/started/{pod}") for pod in PODS]
 
-    complete = read_files("lost-volume/s3", "version-2/*")
-    del complete["log.2000000ff"]  # the empty file
-    started = [read_files(f"cluster/started/{pod}") for pod in PODS]
-    assert started.count(complete) >= 2  # so every quorum has one
+
+def read_all_writes():
+    """Return the files of server 3, which alone has every write, without the empty log."""
+    return {name: data for name, data in read_files("lost-volume/s3", "version-2/*").items() if data}
+
+
+def test_the_recipe_recovers_a_lost_volume(port):
+    spec = create_cluster(port, ["data", "datalog"])
+    Path("cluster/pods/zk-0/crashes").touch()
+    screen = run(SAVE, STOP, TEST_CLAIMS, f"{PLAN.rstrip()} --verbose")
+    assert re.search(r"^ +Or\b", screen, re.MULTILINE), screen
+    plan = read_plan()
+    assert (plan["doubts"], plan["choices"]) == ([], [])  # the first archive has nothing that the disks lack
+    assert follow(plan["alternative"]["steps"]).count(read_all_writes()) >= 2  # so every quorum has one
+    assert json.loads(Path("cluster/spec.json").read_text()) == spec
     for sid, pod in enumerate(PODS, 1):
         run(f"mkdir {pod}; tar -C {pod} -xzf backup.*/{pod}.tar.gz")
         assert read_files(pod) == read_files(f"lost-volume/s{sid}", "version-2/*")
@@ -142,11 +152,34 @@ def test_the_recipe_recovers_a_lost_volume(port):
         )
 
 
-def test_a_folder_without_a_claim_survives_both_deletions(port):
+def test_the_first_archive_restores_logs_that_were_on_no_claim(port):
     create_cluster(port, ["data"])
-    run(SAVE, RESCUE, STOP, PUT_BACK, START, FINISH)
+    Path("cluster/pods/zk-0/crashes").touch()
+    run(SAVE, STOP)  # the operator has overlooked the missing claim
+    assert not [*Path("cluster/claims").rglob("log.*")]
+    run(TEST_CLAIMS, status=1)
+    run(MOUNT, STOP, TEST_CLAIMS, PLAN)
+    [name] = (each["name"] for each in read_plan()["choices"] if not each["loss"]["given_up"]["count"])
+    assert "version-2.before" in name
+    run("now=$(echo stopped.??????)", fill(KEEP, {"NAME": name}))
+    plan = read_plan()
+    [steps] = (each["steps"] for each in plan["choices"] if each["name"] == plan["kept"])
+    assert follow(steps) == [read_all_writes()] * 3
+
+
+def test_a_folder_without_a_claim_survives_every_deletion(port):
+    create_cluster(port, ["data"])
+    run(SAVE, RESCUE, MOUNT, STOP, TEST_CLAIMS, PUT_BACK, START, FINISH)
     for sid, pod in enumerate(PODS, 1):
         assert read_files(f"cluster/started/{pod}") == read_files(f"lost-volume/s{sid}", "version-2/*")
+
+
+def test_no_pod_is_deleted_without_a_saved_zoo_cfg(port):
+    create_cluster(port, ["data"])
+    for pod in PODS:
+        Path("cluster/pods", pod, "crashes").touch()
+    run(SAVE, STOP, status=1)
+    assert all(Path("cluster/pods", pod, "crashes").exists() for pod in PODS)
 
 
 def test_the_mock_deletes_what_kubernetes_does(port):
