@@ -301,6 +301,9 @@ class OpenRecording:
     def redact_file_path(self, path: str) -> str:
         return path
 
+    def redact_host(self, host: str) -> str:
+        return host
+
     def redact_message(self, text: str) -> str:
         return text
 

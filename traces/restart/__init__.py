@@ -21,6 +21,7 @@ collect its values, which are then grouped by the first quorum.
 `fates`            what a plan must keep, and what the operator must choose
 `planner`          the start order, repairs and copies that achieve this
 `steps`            those changes, with the servers' real paths
+`hosts`            where each server is, and whether it is a pod
 `losses`           the size of a tree, and its differences from another
 `histories`        the client writes that only one of two sources has, and which served last
 `choice_details`   those facts for each choice

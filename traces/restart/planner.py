@@ -23,6 +23,7 @@ from zabcheck.traces.restart.choice_details import ChoiceDescriber
 from zabcheck.traces.restart.choices import keep_choice, name_choices
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.fates import UNDECIDED, Fate, decide_fates
+from zabcheck.traces.restart.hosts import are_pods, find_hosts
 from zabcheck.traces.restart.last_check import check_plan
 from zabcheck.traces.restart.lost_znodes import has_lost_znodes
 from zabcheck.traces.restart.search import cache_searches, select_ranges
@@ -70,6 +71,8 @@ def plan_recovery(
     """
     search, shows_loss = cache_searches(search), cache(shows_loss)
     plan = RecoveryPlan(search(ensemble.build_problem(ensemble.repaired)), ensemble.recording.members.release)
+    hosts = find_hosts(ensemble.recording)
+    plan = replace(plan, hosts=tuple(hosts.items()), has_pods=are_pods(hosts.values()))
     try:
         planner = _Planner(ensemble, search, shows_loss)
         plan = replace(plan, needs_choice=planner.has_undecided_ranges())
@@ -87,7 +90,8 @@ def plan_recovery(
 
 def _redact(plan: RecoveryPlan, recording: OpenRecording) -> RecoveryPlan:
     doubts = tuple(replace(each, detail=recording.redact_message(each.detail)) for each in plan.doubts)
-    return replace(plan, doubts=doubts).map_paths(recording.redact_file_path)
+    hosts = tuple((sid, recording.redact_host(host)) for sid, host in plan.hosts)
+    return replace(plan, doubts=doubts, hosts=hosts).map_paths(recording.redact_file_path)
 
 
 class _Planner:

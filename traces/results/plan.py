@@ -212,6 +212,10 @@ class RecoveryPlan:
     """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices."""
     kept: str | None = None
     """The name of the choice that the operator has made."""
+    hosts: tuple[tuple[int, str], ...] = ()
+    """(server, host) from the ``server.N`` lines, unless a host is loopback, or all servers share it."""
+    has_pods: bool = False
+    """Whether the hosts are the pods of a StatefulSet, which cannot be relied on to start in an order."""
 
     @property
     def chosen(self) -> Procedure | None:

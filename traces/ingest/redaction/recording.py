@@ -47,6 +47,9 @@ class RedactedRecording(OpenRecording):
     def redact_file_path(self, path: str) -> str:
         return self.redactor.redact_file_path(path)
 
+    def redact_host(self, host: str) -> str:
+        return self.redactor.redact_host(host)
+
     def redact_message(self, text: str) -> str:
         return self.redactor.redact_text(text)
 
