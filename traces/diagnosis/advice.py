@@ -10,24 +10,28 @@ stopped server with transactions that the last epoch omits.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.diagnosis.recovery_plan import lacks_only_config, list_planned_repairs
 from zabcheck.traces.diagnosis.tail_advice import add_tails, keep_holders_stopped, start_undecided
-from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice
+from zabcheck.traces.disruptions.known_errors import REMEDIES, build_advice, find_remedy
 from zabcheck.traces.results.advice import Advice, AdviceKind
+from zabcheck.traces.results.disruption import CauseKind
 from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import DoubtKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, ProblemKind, Status
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
     from zabcheck.traces.diagnosis.resync import Reset
     from zabcheck.traces.results.advice import OmittedTail
     from zabcheck.traces.results.disruption import Disruption
-    from zabcheck.traces.results.incident import Incident
+    from zabcheck.traces.results.incident import Incident, ReportedError
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.plan import RecoveryPlan
 
@@ -95,7 +99,9 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         remedy = facts.pending.revise(remedy)
     advice, plan = _choose_step(outcome, facts, remedy), facts.plan
     if plan and _is_plan_the_action(plan, advice, outcome, facts):
-        return _follow_plan(plan, remedy)
+        action = _follow_plan(plan, remedy)
+        further = (each for each in _list_own_remedies(outcome) if facts.allows(each) and each != remedy)
+        return replace(action, further_remedies=tuple(further))
     if advice is None or not advice.changes_server:
         return advice
     unseen = facts.unseen_tails if advice.kind is AdviceKind.START_PEER else ()
@@ -360,6 +366,18 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     named = remedy.peers if remedy and not (advice.remedy or order[1:]) else ()
     stopped = tuple(sid for sid in servers if sid in named)
     return replace(advice, kind=AdviceKind.START_PEER, peers=stopped or servers, start_order=order)
+
+
+def _list_own_remedies(outcome: Outcome) -> Iterator[Advice]:
+    """Yield a step for each ongoing fault of a server itself that a plan does not remove."""
+    causes = (cause for item in outcome.disruptions if item.is_ongoing for cause in item.causes)
+    anonymous = outcome.incident and outcome.incident.anonymous
+    errors: dict[tuple[int, AdviceKind], list[ReportedError]] = defaultdict(list)
+    for cause in (each for each in causes if each.kind.rank <= CauseKind.OTHER.rank):
+        for error in cause.errors:
+            if error.server in cause.servers and error.server != anonymous and (known := find_remedy(error)):
+                errors[error.server, known.advice].append(error)
+    yield from (build_advice(kind, own) for (_, kind), own in errors.items() if kind not in PLANNED)
 
 
 def _is_at_risk(outcome: Outcome) -> bool:
