@@ -8,7 +8,8 @@ from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.reports.json_keys import REPORTED_ERROR, JsonKey, serialize
 from zabcheck.reports.text.advice import describe_condition, describe_premise, format_advice
 from zabcheck.reports.text.causes import describe_cause
-from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions, list_remedy_fields
+from zabcheck.reports.text.plan import describe_plan, list_plan_assumptions
+from zabcheck.reports.text.plan_remedies import list_remedy_fields
 from zabcheck.reports.text.recovery import describe_restart_harm
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def build_diagnosis_document(outcome: Outcome) -> dict[str, Any]:
 def _build_action_document(advice: Advice) -> dict[str, Any]:
     text, premise = format_advice(advice), describe_premise(advice)
     if plan := advice.plan:
-        text = "; ".join([describe_plan(plan), *(also for _, also in list_remedy_fields(advice))])
+        text = describe_plan(plan, list_remedy_fields(advice))
         premise = "; ".join(list_plan_assumptions(plan)) or None
     return {
         "kind": advice.kind.name.lower(),

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.text.advice import format_advice
 from zabcheck.reports.text.choices import describe_loss, describe_source, list_choice_fields
 from zabcheck.reports.text.load_faults import format_paths
 from zabcheck.reports.text.plan_steps import describe_steps
 from zabcheck.reports.text.restart import describe_doubts, describe_remedies, list_disk_assumptions
+from zabcheck.reports.text.sanitize import quote_spaces
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
-    from zabcheck.traces.results.advice import Advice
     from zabcheck.traces.results.plan import Procedure, RecoveryPlan
 
 
@@ -33,10 +32,15 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Not used", f"this plan gives up writes in {format_paths(plan.ignored_copies)}"
 
 
-def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, str]:
-    """Return the line above the steps, which says when they apply and what they lose."""
+def introduce_procedure(
+    plan: RecoveryPlan, procedure: Procedure, *, is_alone: bool = False
+) -> tuple[str, str]:
+    """Return the line above the steps, which says when they apply and what they lose.
+
+    ``is_alone`` means that the plan's other procedures are not shown.
+    """
     loss = describe_loss(procedure.loss)
-    if procedure is plan.alternative:
+    if procedure is plan.alternative and not is_alone:
         return "Or", "if the servers can only start together, as pods do"
     if plan.doubts:
         kept = f"; it keeps {describe_source(procedure)}" if plan.choices[1:] else ""
@@ -45,7 +49,11 @@ def introduce_procedure(plan: RecoveryPlan, procedure: Procedure) -> tuple[str, 
         return "Plan", f"to keep {describe_source(procedure)}; restart the clients afterwards"
     kept = "some server loads" if plan.has_earlier_loss else "some disk has"
     text = f"may lose {loss}" if loss else f"keeps every transaction that {kept}"
-    if procedure.start_order[1:] and not (plan.alternative or procedure.search.is_one_order):
+    if procedure is plan.alternative:
+        text += ", even if the pods start together (`--verbose` has a plan with a start order)"
+    elif plan.alternative and is_alone:
+        text += " (`--verbose` has a plan for pods that start together)"
+    elif procedure.start_order[1:] and not (plan.alternative or procedure.search.is_one_order):
         text += "; no copy was found after which the servers can start together"
     return "Plan", text
 
@@ -60,22 +68,21 @@ def list_plan_assumptions(plan: RecoveryPlan) -> list[str]:
     return [*dict.fromkeys(texts)]
 
 
-def list_remedy_fields(advice: Advice) -> list[tuple[str, str]]:
-    """Return the line on a cause that the plan of an action does not remove, if there is one."""
-    if advice.remedy is None:
-        return []
-    return [
-        (
-            "Also",
-            "only where the plan starts the servers, " * advice.remedy.changes_server
-            + format_advice(advice.remedy),
-        )
-    ]
+def list_host_fields(plan: RecoveryPlan) -> list[tuple[str, str]]:
+    """Return the line that says where the servers of the steps are, if the recording shows that."""
+    hosts = dict(plan.hosts)
+    pods = {sid: host.partition(".")[0] for sid, host in hosts.items()}
+    has_unique_pods = plan.has_pods and len({*pods.values()}) == len(pods)
+    label, names = ("Pods", pods) if has_unique_pods else ("Hosts", hosts)
+    text = ", ".join(f"{sid} is {quote_spaces(name)}" for sid, name in names.items())
+    return [(label, f"server {text}")] if text and plan.advised_procedures else []
 
 
-def list_plan_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
+def list_plan_fields(
+    plan: RecoveryPlan, remedies: Sequence[tuple[str, str]] = ()
+) -> Iterator[tuple[str, str]]:
     """Yield the plan as labelled lines, for the reports that have no other layout."""
-    yield from list_decision_fields(plan)
+    yield from (*list_decision_fields(plan), *remedies, *list_host_fields(plan))
     for procedure in plan.advised_procedures:
         yield introduce_procedure(plan, procedure)
         yield from ((f"Step {n}", str(text)) for n, text in enumerate(describe_steps(procedure.steps), 1))
@@ -83,8 +90,9 @@ def list_plan_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Assumes", "; ".join(assumptions)
 
 
-def describe_plan(plan: RecoveryPlan) -> str:
+def describe_plan(plan: RecoveryPlan, remedies: Sequence[tuple[str, str]] = ()) -> str:
     """Return the steps as one sentence or, if the operator must find or choose something first, that."""
+    texts = [text for _, text in remedies]
     if plan.procedure:
-        return "; ".join(map(str, describe_steps(plan.procedure.steps)))
-    return dict(list_decision_fields(plan))["Action"]
+        return "; ".join([*texts, *map(str, describe_steps(plan.procedure.steps))])
+    return "; ".join([dict(list_decision_fields(plan))["Action"], *texts])

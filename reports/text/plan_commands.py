@@ -1,11 +1,14 @@
-"""The shell commands of a recovery plan. Each is one line for a POSIX shell, and can be repeated."""
+"""The shell commands of a recovery plan. Each is for a POSIX shell, also works as one line, and can be repeated."""
 
 from __future__ import annotations
 
 import posixpath
-from shlex import join, quote
+import re
+import shlex
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from zabcheck.reports.text.job_log import escape_line
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
@@ -16,30 +19,79 @@ if TYPE_CHECKING:
 ACCEPTED_EPOCH = "acceptedEpoch"
 # The script that replaces a disk. Its arguments are the dataDir and any dataLogDir. One script does it all,
 # because a shell goes on after a pasted command has failed. A sibling that is gone has been renamed by an earlier run.
+# Each line ends where a line break means the same as a space, and fits 80 columns when a screen indents it.
+_REFUSE_LINK = (
+    'no() { echo "$*" >&2; exit 1; }; for d; do',
+    '  [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide;',
+)
 _VERIFY = (
-    'no() { echo "$*" >&2; exit 1; };'
-    ' for d; do [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide;'
-    ' [ ! -e "$d/$old" ] || [ ! -e "$d/$v" ] || [ ! -e "$d/$new" ] || no this step is done: get a new plan; done;'
-    ' ! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null || no this server has run: get a new plan;'
-    ' for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null'
-    ' | grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" | sort; echo; done'
-    " | sha256sum | grep -q ^$sum || no wrong copy: copy again, or get a new plan; sync"
+    *_REFUSE_LINK,
+    '  [ ! -e "$d/$old" ] || [ ! -e "$d/$v" ] || [ ! -e "$d/$new" ] ||',
+    "  no this step is done: get a new plan; done;",
+    '! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null ||',
+    "  no this server has run: get a new plan;",
+    'for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null |',
+    '  grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" |',
+    "  sort; echo; done | sha256sum | grep -q ^$sum ||",
+    "  no wrong copy: copy again, or get a new plan; sync;",
 )
 # Even a missing folder is set aside, because that shows a later run, with a new copy, that the step is done.
 _SET_ASIDE = (
-    'for d; do [ -e "$d/$old" ] || [ ! -e "$d/$new" ] || { mkdir -p "$d/$v"; mv "$d/$v" "$d/$old"; }; done'
+    'for d; do [ -e "$d/$old" ] || [ ! -e "$d/$new" ] ||',
+    '  { mkdir -p "$d/$v"; mv "$d/$v" "$d/$old"; }; done;',
 )
-_INSTALL = 'for d in "${2-$1}" "$1"; do [ ! -e "$d/$new" ] || mv "$d/$new" "$d/$v"; done'
+_INSTALL = ('for d in "${2-$1}" "$1"; do [ ! -e "$d/$new" ] ||', '  mv "$d/$new" "$d/$v"; done')
+
+Lines = tuple[str, ...]
+
+
+def join_lines(lines: Lines) -> str:
+    """Return a command as one line."""
+    return " ".join(line.lstrip(" ") for line in lines)
+
+
+def quote(word: str) -> str:
+    """Quote a word for a shell. If a screen would alter one of its characters, ``printf`` produces the word."""
+    if escape_line(word) == word:
+        return shlex.quote(word)
+    if word.endswith("\n"):  # a shell would remove it, and only the name of a folder can end so
+        word += "/"
+    # Surrogates outside this range stand for no byte.
+    data = re.sub("[\ud800-\udc7f\udd00-\udfff]", "?", word).encode(errors="surrogateescape")
+    escaped = re.sub(rb"[^\w./]", lambda byte: b"\\%03o" % ord(byte[0]), data).decode()
+    return f"\"$(printf '{escaped}')\""
 
 
 def list_commands(step: Step) -> list[str | None]:
-    """Return the command of each operation, if one suffices. The renames that replace a disk share one."""
+    """Return `list_command_lines` with each command as one line."""
+    return [join_lines(lines) or None for lines in list_command_lines(step)]
+
+
+def list_command_lines(step: Step) -> list[Lines]:
+    """Return the command of each operation, or ``()`` if none suffices. The renames that replace a disk share one."""
+    replacements = {sid: _format_replacement(renames) for sid, renames in _group_replacements(step).items()}
+    commands = (format_command(step.kind, each) for each in step.operations)
     return [
-        _format_replacement([other for other in step.operations if other.server == each.server])
-        if step.kind is StepKind.SET_ASIDE and each.checksum
-        else format_command(step.kind, each)
-        for each in step.operations
+        replacements.get(each.server) or ((command,) if command else ())
+        for each, command in zip(step.operations, commands, strict=True)
     ]
+
+
+def list_link_checks(step: Step) -> dict[int, Lines]:
+    """Return, for each server whose disk the step replaces, a command that only refuses a link as the step would."""
+    first, *others = _REFUSE_LINK
+    return {
+        sid: _format_script((f"{_assign('v', renames[0].path)}; {first}", *others, "done"), renames)
+        for sid, renames in _group_replacements(step).items()
+    }
+
+
+def _group_replacements(step: Step) -> dict[int, list[Operation]]:
+    renames = defaultdict(list)
+    for each in step.operations:
+        if step.kind is StepKind.SET_ASIDE and each.checksum:
+            renames[each.server].append(each)
+    return renames
 
 
 def format_command(kind: StepKind, operation: Operation) -> str | None:
@@ -81,9 +133,21 @@ def _format_moves(operation: Operation) -> str:
     return " && ".join(f"(cd {quote(operation.path)} || exit; {each})" for each in commands)
 
 
-def _format_replacement(renames: Sequence[Operation]) -> str:
-    paths = {"v": renames[0].path, "new": renames[-1].path, "old": renames[0].target or ""}
-    names = " ".join(f"{name}={quote(posixpath.basename(path))}" for name, path in paths.items())
-    names += f" epoch={renames[0].max_epoch} sum={renames[0].checksum}"
-    script = f"export LC_ALL=C {names}; {_VERIFY}; {_SET_ASIDE}; {_INSTALL}"
-    return join(["sh", "-ec", script, "sh", *dict.fromkeys(posixpath.dirname(each.path) for each in renames)])
+def _format_replacement(renames: Sequence[Operation]) -> Lines:
+    first = renames[0]
+    variables = (
+        f"export LC_ALL=C {_assign('v', first.path)} epoch={first.max_epoch} sum={first.checksum};",
+        f"{_assign('new', renames[-1].path)} {_assign('old', first.target or '')};",
+    )
+    return _format_script((*variables, *_VERIFY, *_SET_ASIDE, *_INSTALL), renames)
+
+
+def _assign(variable: str, path: str) -> str:
+    return f"{variable}={quote(posixpath.basename(path))}"
+
+
+def _format_script(script: Lines, renames: Sequence[Operation]) -> Lines:
+    """Return a command that runs a script on a server's folders. All line breaks are within one pair of quotes."""
+    folders = dict.fromkeys(posixpath.dirname(each.path) for each in renames)
+    quoted = shlex.quote("\n  ".join(script))
+    return tuple(f"sh -ec {quoted} sh {' '.join(map(quote, folders))}".split("\n"))

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import shlex
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.choices import describe_settlement
 from zabcheck.reports.text.load_faults import format_paths
-from zabcheck.reports.text.plan_commands import list_commands
+from zabcheck.reports.text.plan_commands import join_lines, list_command_lines, list_link_checks, quote
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
 
+    from zabcheck.reports.text.plan_commands import Lines
     from zabcheck.traces.results.plan import Operation, Step
 
 
@@ -22,11 +22,14 @@ class StepText(NamedTuple):
     """A step as an imperative in lower case, and the commands or copies that it consists of."""
 
     sentence: str
-    lines: Sequence[tuple[str, str]] = ()  # (the servers, unless they are all those of the step; the line)
+    parts: Sequence[tuple[str, Lines]] = ()  # (the servers, unless the sentence names just those; the lines)
 
     def __str__(self) -> str:
-        lines = (f"{prefix}`{line}`" for prefix, line in self.lines)
-        return f"{self.sentence}: {', '.join(lines)}" if self.lines else self.sentence
+        parts = (
+            f"{servers}: `{join_lines(lines)}`" if servers else f"`{join_lines(lines)}`"
+            for servers, lines in self.parts
+        )
+        return f"{self.sentence}: {', '.join(parts)}" if self.parts else self.sentence
 
 
 def describe_steps(steps: Sequence[Step]) -> list[StepText]:
@@ -37,7 +40,7 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
     def describe(step: Step) -> StepText:
         servers = "the server" if is_alone else format_servers(step.servers)
         if step.kind is StepKind.BACK_UP:
-            return StepText(_describe_backup(step, is_alone=is_alone))
+            return _add_link_checks(_describe_backup(step, is_alone=is_alone), steps)
         if step.kind is StepKind.VERIFY:
             result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
             count = f"Node count: {step.znode_count:,}"
@@ -51,11 +54,17 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
             return _describe_change(step, servers)
         if step is not starts[0]:
             return StepText(f"when srvr shows a Mode on each started server, start {servers}")
-        stopped = sorted({*steps[0].servers} - started)
-        order = ", and no other yet" if starts[1:] else ", in any order" * (len(step.servers) > 1)
-        return StepText(
-            f"start {servers}{order}" + f"; keep {format_servers(stopped)} stopped" * bool(stopped)
-        )
+        sentence = f"start {servers}"
+        if starts[1:]:
+            sentence += (
+                ", and no other yet; if one fails, start no other server instead: "
+                "stop all, collect again and follow the new plan"
+            )
+        elif step.servers[1:]:
+            sentence += ", in any order"
+        if stopped := sorted({*steps[0].servers} - started):
+            sentence += f"; keep {format_servers(stopped)} stopped"
+        return StepText(sentence)
 
     return [describe(step) for step in steps]
 
@@ -68,6 +77,30 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
     if is_alone:
         return f"stop the server, keep it stopped, and back up {folders}{relative}"
     return f"stop all servers, keep them stopped, and back up {folders} on each{relative}"
+
+
+def _add_link_checks(sentence: str, steps: Sequence[Step]) -> StepText:
+    """Return the first step, which refuses a linked ``version-2`` before anything is copied.
+
+    The check is no operation's command, because a program may run that command in place of the backup or the copy.
+    """
+    checks = {sid: lines for step in steps for sid, lines in list_link_checks(step).items()}
+    if not checks:
+        return StepText(sentence)
+    place = f" on {format_servers(sorted(checks))}" if steps[0].servers[1:] else ""
+    return StepText(f"{sentence}; go on only if this prints nothing{place}", _group_by_lines(checks.items()))
+
+
+def _group_by_lines(parts: Iterable[tuple[int, Lines]]) -> list[tuple[str, Lines]]:
+    """Return `StepText.parts` for pairs of a server and its command or copy."""
+    sids_by_lines: dict[Lines, set[int]] = defaultdict(set)
+    for sid, lines in parts:
+        sids_by_lines[lines].add(sid)
+    everyone = set().union(*sids_by_lines.values())
+    return [
+        ("" if sids == everyone else format_servers(sorted(sids)), lines)
+        for lines, sids in sids_by_lines.items()
+    ]
 
 
 def _summarize_change(step: Step, servers: str) -> str:
@@ -100,23 +133,20 @@ def _summarize_change(step: Step, servers: str) -> str:
 
 
 def _describe_change(step: Step, servers: str) -> StepText:
-    sids_by_line: dict[str, set[int]] = defaultdict(set)
-    for operation, command in zip(step.operations, list_commands(step), strict=True):
-        sids_by_line[command or _describe_copy(operation, step)].add(operation.server)
-    lines = [
-        (f"{format_servers(sorted(sids))}: " * (len(sids) < len(step.servers)), line)
-        for line, sids in sids_by_line.items()
-    ]
-    return StepText(_summarize_change(step, servers), lines)
+    parts = (
+        (operation.server, lines or (_describe_copy(operation, step),))
+        for operation, lines in zip(step.operations, list_command_lines(step), strict=True)
+    )
+    return StepText(_summarize_change(step, servers), _group_by_lines(parts))
 
 
 def _describe_copy(operation: Operation, step: Step) -> str:
     """Return the source and the target. If a folder is split between two targets, say which files go there."""
-    path, target = shlex.quote(operation.path), shlex.quote(operation.target or "")
+    path, target = quote(operation.path), quote(operation.target or "")
     if not operation.files:
         return f"no file to {target}, but create it"
     if operation.is_partial:
-        return f"only {shlex.join(operation.files)} in {path} to {target}"
+        return f"only {' '.join(map(quote, operation.files))} in {path} to {target}"
     parts = [
         each
         for each in step.operations

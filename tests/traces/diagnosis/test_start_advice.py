@@ -78,7 +78,7 @@ def test_a_remedy_waits_for_a_withheld_plan(copy, capsys):
     (root / "s1/zookeeper.log").write_text("".join(log.lines))
     _, text, document = run_validate(root, capsys)
     assert_withheld(document, "missing directory")
-    assert "Also: only where the plan starts the servers, free disk space on server 1" in text
+    assert "Also: with all servers stopped, free disk space on server 1;" in text
 
 
 @pytest.mark.slow

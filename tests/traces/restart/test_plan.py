@@ -1,6 +1,7 @@
 """The recovery plan for each kind of damage, and the doubts that withhold it."""
 
 import json
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -50,8 +51,9 @@ def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp
     for command in (["validate", name], ["check", "restart", "--from", name]):
         main([*command, "--json", str(report)])
         plans.append(json.loads(report.read_text())["plan"])
-        rows = [row for row in capsys.readouterr().out.splitlines() if "r.json" not in row]
-        # The command that replaces a disk is pasted as one line, and not read.
+        # A script is pasted, and not read, so it counts as one line.
+        text = re.sub(r"sh -ec '[^']*'", "sh -ec", capsys.readouterr().out)
+        rows = [row for row in text.splitlines() if "r.json" not in row]
         assert (
             sum(1 if "sh -ec" in row else -(-len(row) // 80) or 1 for row in rows) <= 24 + 3 * PLANS[name][2]
         )
