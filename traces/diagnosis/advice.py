@@ -138,7 +138,13 @@ def _is_plan_the_action(
     if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
         return True
     if step and step.changes_server:
-        return not order or step.server not in (None, *order[0])
+        # The step restarts one server, which is not enough if others have stopped for faults of their own.
+        has_other_faults = any(each.server != step.server for each in _list_own_remedies(outcome))
+        return (
+            not order
+            or step.server not in (None, *order[0])
+            or (has_other_faults and step.server is not None)
+        )
     if _must_back_up_first(outcome, facts):
         return False  # `Outcome.plan` has the reasons for a withheld plan
     is_outage = bool(outcome.incident and outcome.incident.is_outage)

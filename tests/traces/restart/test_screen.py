@@ -91,6 +91,7 @@ def write_pods(tmp_path, data, logs):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases("sh-plain", "zsh-plain")
 @pytest.mark.parametrize(
     ("data", "logs"), [("data", "logs"), ("da'ta  $(x) !y", 't"x\n##[n] 5%\\')], ids=["plain", "odd"]
 )
@@ -215,8 +216,9 @@ def test_pods_get_the_steps_without_an_order_by_default(command, tmp_path, capsy
         ),
     ],
 )
-def test_remedies_precede_the_steps_and_name_every_server(faults, remedies, tmp_path, capsys):
-    servers = [Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, files={"log.100000fff": b""})]
+@pytest.mark.parametrize("files", [{}, {"log.100000fff": b""}], ids=["intact", "damaged"])
+def test_remedies_precede_the_steps_and_name_every_server(faults, remedies, files, tmp_path, capsys):
+    servers = [Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, files=files)]
     stalls.stop(1, 2, 3)(root := write_ensemble(tmp_path / "r", servers))
     for (sid, log), fail in zip(sorted(outages.serving().items()), faults, strict=True):
         fail(log)
