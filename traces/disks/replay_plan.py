@@ -90,6 +90,16 @@ def list_confirmed_ends(links: Mapping[int, Iterable[Link]], verified: Container
     return {link.before for link in found if link.is_certain or votes[link[:2]] > 1 or link.after in verified}
 
 
+def may_follow_lost_log(zxid: int, links: Iterable[Link], other_links: Iterable[Link]) -> bool:
+    """Return whether a disk may have lost the log before an epoch's first zxid, which another disk does not refute.
+
+    If its digests begin to differ there, that explains them as well as a leader that had lost znodes.
+    """
+    confirmed = {link[:2] for link in other_links}
+    starts = (link for link in links if link.after == zxid and get_counter(zxid) == 1)
+    return any(not link.is_certain and link[:2] not in confirmed for link in starts)
+
+
 class History:
     """The transactions up to ``last_zxid``, back to the first epoch whose predecessor is unknown."""
 

@@ -32,6 +32,7 @@ from zabcheck.traces.disks.replay_plan import (
     find_links,
     find_segments,
     list_confirmed_ends,
+    may_follow_lost_log,
     plan_replay,
     select_epoch_links,
 )
@@ -374,6 +375,14 @@ class _Comparator:
         ends = {zxid, *list_confirmed_ends(links, verified), *(tree.snapshot_start for tree in trees)}
         incomplete = find_incomplete_servers(packed, diff, history, self._list_runs(trees[0].server), ends)
         is_own = self.substituted.isdisjoint(packed.keys() - incomplete)
+        accused_links = [link for server in incomplete for link in self._disks[server].links]
+        if any(
+            tree.mismatch
+            and may_follow_lost_log(tree.mismatch.zxid, self._disks[tree.server].links, accused_links)
+            for tree in trees
+            if tree.server not in incomplete
+        ):
+            incomplete = ()  # that log may have deleted the znodes that the accused trees lack
         # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
         if not (is_own and all(self._stays_within(history, tree) for tree in trees)):
             incomplete = ()

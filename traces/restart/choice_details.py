@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cached_property
 from itertools import islice
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
+    from zabcheck.traces.restart.problem import StoppedEnsemble
     from zabcheck.traces.results.plan import Procedure
 
 MAX_PATHS = 10_000
@@ -26,11 +27,8 @@ MAX_PATHS = 10_000
 class ChoiceDescriber:
     """Compares the source of each choice with the other supplied data."""
 
-    def __init__(
-        self, ensemble: StoppedEnsemble, problem: RestartProblem, choices: Mapping[Disk, Procedure]
-    ) -> None:
-        self._ensemble, self._histories, self._choices = ensemble, problem.histories, choices
-        self._comparer = HistoryComparer(ensemble, problem)
+    def __init__(self, ensemble: StoppedEnsemble, choices: Mapping[Disk, Procedure]) -> None:
+        self._ensemble, self._choices, self._comparer = ensemble, choices, HistoryComparer(ensemble)
         self._copies = [source for source, choice in choices.items() if choice.folder]
 
     def describe_all(self) -> dict[Disk, Procedure]:
@@ -38,10 +36,13 @@ class ChoiceDescriber:
 
     def _describe(self, kept: Disk, choice: Procedure) -> Procedure:
         given_up, brought_back = OwnWrites(), OwnWrites()
-        for holder in self._list_holders():
+        for holder in self._holders:
             given_up.update(self._comparer.find_own_writes(holder, kept))
         for later in (each for each in self._choices if self._does_without(each, kept)):
             brought_back.update(self._comparer.find_own_writes(kept, later))
+        if kept in self._copies and all(each in self._copies for each in self._choices):
+            newest = max(self._ensemble.repaired.values(), key=lambda disk: disk.covered_or_logged_zxid)
+            brought_back.update(self._comparer.find_own_writes(kept, newest))
         rivals = () if given_up.paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.paths.keys()
         loss = replace(
@@ -57,10 +58,11 @@ class ChoiceDescriber:
         return replace(choice, steps=(*steps, last), loss=loss, served_last=self._served_last(kept))
 
     def _includes(self, disk: Disk, other: Disk) -> bool:
-        return self._histories[other] <= self._histories[disk] and not self._ensemble.are_rivals(disk, other)
+        return self._comparer.includes(disk, other) and not self._ensemble.are_rivals(disk, other)
 
-    def _list_holders(self) -> list[Disk]:
-        """Return disks that have all supplied data between them, also that which no choice keeps."""
+    @cached_property
+    def _holders(self) -> list[Disk]:
+        """Disks that have all supplied data between them, also that which no choice keeps."""
         holders = [*self._choices]
         for disk in self._ensemble.at_stake:
             if not any(self._includes(each, disk) for each in holders):
@@ -81,12 +83,10 @@ class ChoiceDescriber:
 
     def _served_last(self, kept: Disk) -> bool:
         def has_same_transactions(other: Disk) -> bool:
-            return self._histories[other] == self._histories[kept] and self._comparer.are_related(kept, other)
+            return self._comparer.includes(kept, other) and self._comparer.includes(other, kept)
 
         # A disk that no choice keeps, such as a damaged one, may have served later.
-        others = [
-            each for each in self._list_holders() if each is not kept and not has_same_transactions(each)
-        ]
+        others = [each for each in self._holders if each is not kept and not has_same_transactions(each)]
         copies = [*self._copies, *self._ensemble.copies.folders]
         return bool(others) and all(self._comparer.served_after(kept, each, copies) for each in others)
 
@@ -97,7 +97,7 @@ class ChoiceDescriber:
         def has_own_data(disk: Disk) -> bool:
             is_rival = disk in ensemble.at_stake and ensemble.are_rivals(kept, disk)
             is_ahead = max(disk.shown_zxid, disk.snapshot_end) > max(kept.last_zxid, kept.snapshot_end)
-            return is_rival or is_ahead or not list_holders(disk, [kept])
+            return is_rival or is_ahead or not list_holders(disk, [kept], self._comparer.list_relatives(kept))
 
         renames = (
             each for step in choice.steps if step.kind is StepKind.SET_ASIDE for each in step.operations
@@ -108,7 +108,14 @@ class ChoiceDescriber:
                 yield GivenUpFolder(each.server, each.target)
         for copy, folder in ensemble.copies.folders.items():
             if has_own_data(copy):
-                yield GivenUpFolder(copy.server, folder, is_copy=True)
+                # The logs of a copy may be in a second folder.
+                names, parts = (
+                    {file.name for file in copy.files},
+                    ensemble.recording.layouts[copy.server].copies,
+                )
+                others = (name for name, files in parts.items() if any(file.name in names for file in files))
+                for each in dict.fromkeys((folder, *others)):
+                    yield GivenUpFolder(copy.server, each, is_copy=True)
 
     def _summarize(self, writes: OwnWrites) -> ClientWrites:
         times = [time for time, _ in writes.logged]

@@ -10,6 +10,7 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
+from zabcheck.traces.disks.forks import find_fork
 from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -154,8 +155,13 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     for each in () if base.recovery.damage else dict.fromkeys((base, holder)):
         chain = LogChain(holder, base, others, guess_from=each)
         if base.snapshot in chain.snapshots and (disk := chain.build_disk(reader, base.snapshot)):
-            return disk
+            return disk if has_one_history(disk, holder) else None
     return None
+
+
+def has_one_history(combined: Disk, holder: Disk) -> bool:
+    """Return whether all files of a combined disk are from the holder's history. Their zxids cannot show that."""
+    return find_fork(combined, combined) is None and find_fork(combined, holder) is None
 
 
 def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH, EPOCH_FILES
 from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.forks import find_fork
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unlinked import has_other_history, have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
@@ -102,9 +103,9 @@ class Copies:
                 self.ahead.append(copy)
 
 
-def list_holders(copy: Disk, disks: Sequence[Disk]) -> list[Disk]:
-    """Return the disks whose history has the last transaction of a copy, and so all of them."""
-    ranges = Ranges([*disks, copy])
+def list_holders(copy: Disk, disks: Sequence[Disk], others: Sequence[Disk] = ()) -> list[Disk]:
+    """Return the disks whose history has the last transaction of a copy. ``others`` may show where epochs end."""
+    ranges = Ranges([*disks, *others, copy])
     if not (end := {*ranges.list_history(copy)[-1:]}):
         return [*disks]
     return [
@@ -122,8 +123,12 @@ def _is_contradicted(disk: Disk, copy: Disk) -> bool:
         return True
     end = copy.covered_or_logged_zxid
     is_linked = all(clip_runs(each.runs, end, end) for each in (disk, copy))
-    if is_linked or not (copy.is_sound and (disk.repaired or disk).is_sound):
+    if is_linked:
         return False
     # Zxids repeat after a reset or a restore. Without a common record, only the trees show that.
+    if find_fork(disk, copy) is not None:
+        return True
+    if not (copy.is_sound and (disk.repaired or disk).is_sound):
+        return False
     is_other_life = has_other_history(copy, disk) and not have_same_beginning(copy, disk)
     return is_other_life or bool(list_missed_writes(copy, disk))

@@ -5,17 +5,17 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
-from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
-from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.equal_records import find_different_record
+from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
+from zabcheck.traces.disks.forks import find_fork
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.restart.ranges import Ranges, Span
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
+    from zabcheck.traces.restart.problem import StoppedEnsemble
 
 # These delete znodes without a client's request.
 EXPIRIES = ("closeSession", "deleteContainer")
@@ -60,53 +60,60 @@ class OwnPart(NamedTuple):
 
 
 class HistoryComparer:
-    """Compares disks whose histories are in a problem."""
+    """Compares the disks, copies and sources of an ensemble."""
 
-    def __init__(self, ensemble: StoppedEnsemble, problem: RestartProblem) -> None:
-        self._ensemble, self._problem = ensemble, problem
-        self._find_fork, self._have_same_beginning = cache(_find_fork), cache(_have_same_beginning)
+    def __init__(self, ensemble: StoppedEnsemble) -> None:
+        self._ensemble = ensemble
+        self._find_fork, self._have_same_beginning = cache(find_fork), cache(_have_same_beginning)
+        self.list_relatives, self._list_spans = cache(self._list_relatives), cache(self._compute_spans)
         self.find_own_writes = cache(self._find_own_writes)
 
     def are_related(self, one: Disk, other: Disk) -> bool:
         """Return whether each zxid stands for one transaction in both histories, so that their epochs compare."""
-        if not self._ensemble.are_rivals(one, other):
-            return True
-        return self._locate_fork(one, other) == (None, True)
+        return one is other or self._locate_fork(one, other) == (None, True)
+
+    def includes(self, disk: Disk, other: Disk) -> bool:
+        """Return whether the history of a disk has all transactions of the other."""
+        part = self._find_own_part(other, disk)
+        return part.is_logged and not part.spans
+
+    def _list_relatives(self, disk: Disk) -> list[Disk]:
+        return [disk, *(each for each in self._ensemble.at_stake if self.are_related(disk, each))]
+
+    def _compute_spans(self, disk: Disk) -> list[Span]:
+        """Return the history of a disk. Only its relatives can show where its epochs end."""
+        ranges = Ranges(self.list_relatives(disk))
+        held = {*ranges.list_history(disk)}
+        return [span for span in ranges.spans if span.txn in held]
 
     def _find_own_part(self, holder: Disk, other: Disk) -> OwnPart:
-        ensemble, histories = self._ensemble, self._problem.histories
         fork, is_logged = self._locate_fork(holder, other)
-        relatives = [holder, *(each for each in ensemble.at_stake if not ensemble.are_rivals(holder, each))]
+        common = [
+            (span.first, span.last if fork is None else min(span.last, fork - 1))
+            for span in self._list_spans(other)
+        ]
         spans, segments = [], []
-        for txn, each in self._problem.ranges.items():
-            if txn not in histories[holder]:
-                continue
-            first, count = int(each.first), each.count
-            if txn in histories[other]:
-                if fork is None or each.last < fork:
-                    continue
-                if first < fork:
-                    # If the range spans epochs, the logs that have the fork show how many transactions follow.
-                    skipped = _join_segments(relatives, first, fork - 1)
-                    is_one_epoch = get_epoch(fork) == get_epoch(each.last)
-                    first, count = fork, each.last - fork + 1 if is_one_epoch else count - _count(skipped)
-            logged = _join_segments(relatives, first, each.last)
-            is_logged &= _count(logged) >= count and (each.is_count_exact or first > each.first)
-            spans.append((first, int(each.last)))
-            segments += logged
+        for span in self._list_spans(holder):
+            logged = _join_segments(self.list_relatives(holder), span.first, span.last)
+            is_whole = span.is_exact and _count(logged) >= span.length
+            for first, last in _subtract(span.first, span.last, common):
+                own = _join_segments(self.list_relatives(holder), first, last)
+                is_logged &= is_whole or _count(own) == last - first + 1
+                spans.append((first, last))
+                segments += own
         return OwnPart(spans, segments, is_logged)
 
     def _locate_fork(self, one: Disk, other: Disk) -> tuple[int | None, bool]:
         """Return the first zxid that is known to stand for two transactions, and whether no earlier one can."""
-        if not self._ensemble.are_rivals(one, other):
+        is_damaged = not all((each.repaired or each).is_sound for each in (one, other))
+        if not (is_damaged or self._ensemble.are_rivals(one, other)):
             return None, True
         fork = self._find_fork(one, other)
         if fork is None:
-            return None, self._have_same_beginning(one, other) or _share_record(one, other)
+            return None, is_damaged or _share_record(one, other) or self._have_same_beginning(one, other)
         if get_counter(fork) > 1:
             return fork, all(clip_runs(disk.runs, fork - 1, fork - 1) for disk in (one, other))
-        is_first = all(each.first >= fork for each in self._problem.ranges.values())
-        return fork, is_first or self._have_same_beginning(one, other)
+        return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
 
     def _find_own_writes(self, holder: Disk, other: Disk) -> OwnWrites:
         """Return the client writes of ``holder`` that ``other`` lacks."""
@@ -144,8 +151,7 @@ class HistoryComparer:
             return
         later = self._find_own_part(other, holder)
         changed = {path for txn in later.read() for path in list_changed_paths(txn.effective_operations)}
-        is_older = self._problem.histories[holder] <= self._problem.histories[other]
-        certain = {*list_missed_writes(holder, other)} if is_older else set()
+        certain = {*list_missed_writes(holder, other)} if self.includes(other, holder) else set()
 
         def may_have_unlogged_change(path: str) -> bool:
             if path in others:
@@ -183,12 +189,21 @@ class HistoryComparer:
         return any(sign(one, other) for sign in signs) and not any(sign(other, one) for sign in signs)
 
 
-def _find_fork(one: Disk, other: Disk) -> int | None:
-    """Return the first zxid for which two logs have different records."""
-    overlaps = (
-        (max(a.first, b.first), min(a.last, b.last), [a], [b]) for a, b in product(one.runs, other.runs)
-    )
-    return min(filter(None, (find_different_record(*each) for each in overlaps)), default=None)
+def _subtract(first: int, last: int, ranges: Iterable[tuple[int, int]]) -> Iterator[tuple[int, int]]:
+    """Yield the parts of a range of zxids that are in none of the sorted ``ranges``."""
+    for start, end in ranges:
+        if start > last or start > end:
+            break
+        if first < start:
+            yield from _trim(first, start - 1)
+        first = max(first, end + 1)
+    yield from _trim(first, last)
+
+
+def _trim(first: int, last: int) -> Iterator[tuple[int, int]]:
+    """Yield a range unless it is empty, or only reaches from the end of one epoch to the start of another."""
+    if first <= last and get_counter(last):
+        yield first, last
 
 
 def _share_record(one: Disk, other: Disk) -> bool:

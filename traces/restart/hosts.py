@@ -7,7 +7,7 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.ingest.config_files import WILDCARD_HOSTS
-from zabcheck.traces.restart.setup import list_loaded_configs
+from zabcheck.traces.restart.server_lists import list_loaded_configs
 
 if TYPE_CHECKING:
     from collections.abc import Collection

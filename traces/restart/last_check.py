@@ -42,10 +42,6 @@ def check_plan(
     return ""
 
 
-def _are_named(zxids: Iterable[int], ranges: Sequence[ZxidRange]) -> bool:
-    return all(any(each.first <= zxid <= each.last for each in ranges) for zxid in zxids)
-
-
 class _Check:
     def __init__(
         self, plan: RecoveryPlan, procedure: Procedure, ensemble: StoppedEnsemble, problem: RestartProblem
@@ -109,6 +105,11 @@ class _Check:
         if not (self._plan.choices and self._loss.is_other_history):
             require(not self._ensemble.list_rivals(disk), "give up the tree of a disk without naming it")
 
+    def _is_named(self, zxids: Iterable[int], ranges: Sequence[ZxidRange]) -> bool:
+        if self._is_chosen and self._loss.is_other_history:
+            return True  # zxids identify no transaction then
+        return all(any(each.first <= zxid <= each.last for each in ranges) for zxid in zxids)
+
     def _check_losses(self, leader: Disk) -> None:
         kept = self._histories[leader]
         for disk in self._supplied:
@@ -117,7 +118,7 @@ class _Check:
             # A fallback may also drop the records of a disk that no server loads whole.
             may_lose = self._is_chosen or (self._plan.choices and not disk.is_sound)
             require(may_lose or not (lost or is_other_history), "lose a transaction that a disk has")
-            require(_are_named(lost, self._loss.ranges), "lose a transaction without naming it")
+            require(self._is_named(lost, self._loss.ranges), "lose a transaction without naming it")
             require(
                 self._loss.is_other_history or not is_other_history, "give up a history without naming it"
             )
@@ -138,4 +139,4 @@ class _Check:
                 self._plan.choices or not is_only_in_copies, "restore a copy that the operator has not chosen"
             )
         require(self._is_chosen or not revived, "bring back a transaction that a later epoch omits")
-        require(_are_named(revived, self._loss.revived), "keep an omitted transaction without naming it")
+        require(self._is_named(revived, self._loss.revived), "keep an omitted transaction without naming it")

@@ -11,10 +11,10 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, DeleteTxn, decode_txn
 from zabcheck.formats.zxids import get_epoch
-from zabcheck.traces.disks.replay_plan import list_confirmed_ends
+from zabcheck.traces.disks.replay_plan import list_confirmed_ends, may_follow_lost_log
 from zabcheck.traces.disks.wrong_replicas import has_reached, has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
-from zabcheck.traces.restart.combined import LogChain, list_older_disks
+from zabcheck.traces.restart.combined import LogChain, has_one_history, list_older_disks
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -30,9 +30,11 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
         for older in list_older_disks(reader, disk, supplied, disk.covered_zxid):
             if older.digests.digest == disk.digests.digest:
                 continue
-            if disk.mismatch and not older.mismatch:
-                return older
-            if not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied):
+            fits_digests = disk.mismatch and not older.mismatch
+            is_better = fits_digests or (
+                not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied)
+            )
+            if is_better and has_one_history(older, disk):
                 return older
     return None
 
@@ -99,6 +101,8 @@ def list_lacking(disk: Disk, other: Disk) -> list[str]:
 
 def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
     """Return whether a disk lacks znodes of the other, has applied their creates, and nothing suggests a delete."""
+    if other.mismatch and may_follow_lost_log(other.mismatch.zxid, other.links, disk.links):
+        return False  # that log may have the deletes
     own, whole, last = disk.read_stats(), other.read_stats(), disk.covered_or_logged_zxid
     lost = {path: whole[path] for path in list_lacking(disk, other)}
     parents = {path: parent for path in lost if (parent := get_parent_path(path)) in own}

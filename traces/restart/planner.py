@@ -140,7 +140,7 @@ class _Planner:
                 choices[source] = choice
         if not choices:
             return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        choices = ChoiceDescriber(ensemble, self._problem, choices).describe_all()
+        choices = ChoiceDescriber(ensemble, choices).describe_all()
         ranked = [
             choices[source]
             for source in sorted(choices, key=lambda each: self._rank_choice(each, choices[each]))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.gaps import may_fill_gap
 from zabcheck.traces.disks.unlinked import have_same_beginning
-from zabcheck.traces.restart.combined import combine, list_older_disks, list_prefixes
+from zabcheck.traces.restart.combined import combine, has_one_history, list_older_disks, list_prefixes
 from zabcheck.traces.restart.lost_znodes import list_lacking
 
 if TYPE_CHECKING:
@@ -64,7 +64,7 @@ def _list_partial(
     """Yield the sound disks with the logs of one whose end no loaded snapshot reaches, the longest first."""
     wrong = {each.snapshot for each in supplied if each.recovery.damage}
     older = list_older_disks(reader, disk, supplied, disk.last_zxid)
-    yield from (each for each in older if each.snapshot not in wrong)
+    yield from (each for each in older if each.snapshot not in wrong and has_one_history(each, disk))
     for part in list_prefixes(reader, disk):
         if part.is_sound:
             yield part

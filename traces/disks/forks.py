@@ -1,0 +1,66 @@
+"""Finds the zxids that stand for two transactions, as they do after a reset or a restore of a quorum.
+
+A transaction has one time, which its record has, and which it leaves in the Stat of each znode that it writes. So a
+snapshot can show a fork although the logs were purged.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from itertools import product
+from typing import TYPE_CHECKING
+
+from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.transactions import TXN_HEADER
+from zabcheck.traces.disks.equal_records import find_different_record
+from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
+from zabcheck.traces.readers.supervision import report_progress
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from zabcheck.traces.disks.account import Disk
+
+# Each server writes its configuration below this path at its own time.
+SYSTEM_PREFIX = "/zookeeper/"
+
+
+def find_fork(one: Disk, other: Disk) -> int | None:
+    """Return the first zxid for which two disks show different transactions. This builds both trees.
+
+    A disk that was put together from two histories has a fork with itself.
+    """
+    times = _read_write_times(one)
+    forks = [*_compare_with_log(times, other)]
+    if one is not other:
+        other_times = _read_write_times(other)
+        forks += (zxid for zxid, time in times.items() if other_times.get(zxid, time) != time)
+        forks += _compare_with_log(other_times, one)
+        for a, b in product(one.runs, other.runs):
+            forks += filter(
+                None, [find_different_record(max(a.first, b.first), min(a.last, b.last), [a], [b])]
+            )
+    return min(forks, default=None)
+
+
+def _read_write_times(disk: Disk) -> dict[int, int]:
+    """Return the time of each transaction that the tree shows, by zxid."""
+    times: dict[int, int] = {}
+    with suppress(UnreadableError):
+        for path, stat in disk.read_stats().items():
+            if not path.startswith(SYSTEM_PREFIX):
+                times[stat.czxid], times[stat.mzxid] = stat.ctime, stat.mtime
+    times.pop(0, None)
+    return times
+
+
+def _compare_with_log(times: Mapping[int, int], disk: Disk) -> Iterator[int]:
+    """Yield the first zxid whose record has another time, if any."""
+    for zxid, payload in read_segments(clip_runs(disk.runs, min(times, default=1), max(times, default=0))):
+        if zxid % PROGRESS_INTERVAL == 0:
+            report_progress("comparing the transaction logs")
+        if zxid in times:
+            _session, _cxid, _zxid, time, _type = TXN_HEADER.unpack_from(payload)
+            if time != times[zxid]:
+                yield zxid
+                return
