@@ -30,6 +30,9 @@ def build_parser() -> argparse.ArgumentParser:
         command.add_argument("--jobs", type=int, default=1, help="ensembles at a time")
     recorder.add_argument("--first-seed", type=int, default=0)
     recorder.add_argument("--sets", type=int, default=50)
+    recorder.add_argument(
+        "--one-disk", action="store_true", help="only one lost, damaged or lagging disk, and no later epoch"
+    )
     scorer.add_argument("--seed", type=int, nargs="+", help="only these sets")
     return parser
 
@@ -42,7 +45,7 @@ def main(arguments: list[str] | None = None) -> int:
     folder = options.folder.resolve()
     if options.command == "record":
         target, module = folder, record
-        plans = [record.Seed(options.first_seed + index) for index in range(options.sets)]
+        plans = [record.Seed(options.first_seed + index, options.one_disk) for index in range(options.sets)]
     else:
         target, module = folder / "trials", trial
         sets = list_recordings(folder, OBSERVATION_NAME, options.seed)

@@ -31,10 +31,14 @@ from tests.real.plans import damage
 from tests.real.plans.migrations import MIGRATIONS, RECONFIGURATIONS
 
 if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
     from pathlib import Path
 
     from tests.real.diagnosis.cluster import Server
     from tests.real.diagnosis.observe import Job
+
+    Step = Callable[[Scenario], list[Server] | None]
+    Change = Callable[[Server, random.Random], str]
 
 SERVERS_NAME = "servers"
 ROUTINE_STEPS = (
@@ -48,6 +52,8 @@ ROUTINE_STEPS = (
 @dataclass(frozen=True)
 class Seed:
     seed: int
+    has_one_fault: bool = False
+    """whether one disk is lost, damaged or lagging, and no epoch follows"""
 
     def __str__(self) -> str:
         return f"seed {self.seed}"
@@ -66,6 +72,7 @@ class StoppedSet:
     """of the configuration in force"""
     acknowledged: dict[str, int]
     """the zxid of each marker, or 0 if it was purged from all logs"""
+    has_one_fault: bool = False
 
 
 def load_set(folder: Path) -> StoppedSet:
@@ -113,27 +120,57 @@ def let_voters_lag(scenario: Scenario) -> None:
         scenario.stop(server)
 
 
-def run_until_power_fails(scenario: Scenario, migration) -> list[Server]:
-    """Return the retired servers whose files are supplied."""
-    cluster, rng, retired = scenario.cluster, scenario.rng, []
-    cluster.start_all()
+def let_one_follower_lag(scenario: Scenario) -> None:
+    scenario.stop(scenario.pick_follower())
+
+
+def start_and_back_up(scenario: Scenario) -> None:
+    scenario.cluster.start_all()
     scenario.write(60)
-    scenario.pick_voter().back_up(cluster.folder / damage.BACKUP_NAME)
+    scenario.pick_voter().back_up(scenario.cluster.folder / damage.BACKUP_NAME)
+
+
+def run_until_power_fails(scenario: Scenario, chosen: Sequence[Step]) -> list[Server]:
+    """Take the steps under load, and return the retired servers whose files are supplied."""
+    cluster, retired = scenario.cluster, []
+    with scenario.workload.keep_busy(cluster, WRITES_PER_SECOND):
+        for step in chosen:
+            scenario.begin(step.__name__)
+            retired += step(scenario) or ()
+            scenario.write()
+        time.sleep(scenario.rng.uniform(0.3, 1.2))
+        cluster.kill_all()
+    return retired
+
+
+def prepare_any_incident(scenario: Scenario, migration: Step | None) -> list[Step]:
+    """Return the steps before the power fails."""
+    rng = scenario.rng
     chosen = rng.sample(ROUTINE_STEPS, rng.choice((0, 1, 1)))
     chosen += [migration] if migration else [serve_from_empty_quorum] * (rng.random() < 0.08)
     if not migration and rng.random() < 0.3:
         scenario.begin(let_damaged_server_lead.__name__)
         let_damaged_server_lead(scenario)
         chosen = [steps.purge_running_servers] * (rng.random() < 0.5)
-    chosen += [back_up_each] + [let_voters_lag] * (rng.random() < 0.7)
-    with scenario.workload.keep_busy(cluster, WRITES_PER_SECOND):
-        for step in chosen:
-            scenario.begin(step.__name__)
-            retired += step(scenario) or ()
-            scenario.write()
-        time.sleep(rng.uniform(0.3, 1.2))
-        cluster.kill_all()
-    return retired
+    chosen.append(back_up_each)
+    if rng.random() < 0.7:
+        chosen.append(let_voters_lag)
+    return chosen
+
+
+def draw_one_fault(rng: random.Random) -> tuple[list[Step], Change | None]:
+    """Return the steps before the power fails, and the damage to one disk, unless a follower lags instead."""
+    chosen = [*rng.sample(ROUTINE_STEPS, rng.choice((0, 0, 1))), back_up_each]
+    if rng.random() < 0.2:
+        return [*chosen, let_one_follower_lag], None
+    [change] = rng.choices(list(damage.WEIGHTS), list(damage.WEIGHTS.values()))
+    return chosen, change
+
+
+def damage_one_disk(scenario: Scenario, change: Change) -> None:
+    scenario.begin(change.__name__)
+    server = scenario.rng.choice(scenario.cluster.voters)
+    scenario.note(f"server {server.sid}: {change(server, scenario.rng)}")
 
 
 def damage_disks(scenario: Scenario) -> None:
@@ -149,7 +186,8 @@ def main(job: Job) -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     job.prepare_loopback()
     rng = random.Random(f"plan {job.plan.seed}")
-    migration = rng.choice(MIGRATIONS) if rng.random() < 0.15 else None
+    has_one_fault = job.plan.has_one_fault
+    migration = rng.choice(MIGRATIONS) if not has_one_fault and rng.random() < 0.15 else None
     cluster = Cluster(
         job.scratch,
         list(job.ports),
@@ -162,13 +200,23 @@ def main(job: Job) -> None:
         cluster.add_server(release)
     if rng.random() < 0.2:
         cluster.add_server(release, is_observer=True)
-    scenario = Scenario(rng, cluster, job.releases, Mix(has_replay_hazards=rng.random() < 0.15))
+    # A replay hazard can damage further disks.
+    mix = Mix(has_replay_hazards=not has_one_fault and rng.random() < 0.15)
+    scenario = Scenario(rng, cluster, job.releases, mix)
     scenario.begin(f"start {len(cluster.voters)} voters of {len(cluster.servers)}, {cluster.storage}")
     with scenario.resources:
-        supplied = [*run_until_power_fails(scenario, migration), *cluster.servers]
+        start_and_back_up(scenario)
+        if has_one_fault:
+            chosen, change = draw_one_fault(rng)
+        else:
+            chosen, change = prepare_any_incident(scenario, migration), None
+        supplied = [*run_until_power_fails(scenario, chosen), *cluster.servers]
     logs = (log for server in supplied for log in server.list_logs())
     zxids = {name_transaction(record): record.zxid for log in logs for record in read_log(log.read_bytes())}
-    damage_disks(scenario)
+    if not has_one_fault:
+        damage_disks(scenario)
+    elif change:
+        damage_one_disk(scenario, change)
     has_probes = rng.random() < 0.7
     for server in supplied:
         home = shutil.copytree(server.home, job.target / SERVERS_NAME / server.home.name)
@@ -184,6 +232,7 @@ def main(job: Job) -> None:
         {str(server.sid): server.client_port for server in supplied},
         [server.sid for server in cluster.servers],
         {path: zxids.get(path, 0) for path in scenario.workload.acknowledged},
+        has_one_fault,
     )
     save_observation(stopped, job.target)
 
