@@ -10,6 +10,7 @@ from tests.real.diagnosis.observe import FAILURE_NAME
 from tests.real.diagnosis.score import count_errors, count_share, format_figure, list_recordings
 from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.plans.disks import read_disk
+from tests.real.plans.lines import find_false_lines, read_times
 from tests.real.plans.record import SERVERS_NAME, load_set
 from tests.real.plans.trial import Trial
 
@@ -41,15 +42,32 @@ class Result(NamedTuple):
     """the started servers that are not in the configuration in force"""
     reuses_epoch: bool
     kinds: list[str]
+    false_lines: Sequence[str] = ()
+    """about the choice that was kept"""
+    revived: Collection[str] = ()
+    """the live markers that only a copy had"""
+    has_complete_choice: bool = False
+    """whether an open choice names no loss of a supplied marker"""
+    has_one_fault: bool = False
+    missing: Collection[str] = ()
+    """the acknowledged markers that the live tree lacks, whether or not a disk had them"""
 
     @property
     def has_avoidable_loss(self) -> bool:
-        return self.has_sufficient_copy and bool(self.named or self.unnamed)
+        return self.has_sufficient_copy and bool(self.named or self.unnamed) and not self.has_complete_choice
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether the plan is neither a choice nor a fallback."""
+        return self.trial.kept is None and not self.trial.is_fallback
 
     @property
     def has_wrong_count(self) -> bool:
-        bounds = self.trial.count_bounds
-        return any(not bounds[0] <= count <= bounds[1] for count in self.trial.node_counts)
+        if not self.trial.node_counts:
+            return False
+        lowest, highest = self.trial.count_bounds
+        is_line_wrong = self.trial.choice_count not in (None, highest)
+        return is_line_wrong or any(not lowest <= count <= highest for count in self.trial.node_counts)
 
 
 def can_keep_all(disks: Sequence[Disk], damaged: Sequence[Disk]) -> bool:
@@ -101,11 +119,17 @@ def score_set(folder: Path, trial: Trial) -> Result:
     removed = next(iter(stopped.acknowledged))
     damaged = [disk for disk in disks if has_damage and removed not in disk.loaded_markers]
     supplied = set().union(*(disk.markers for disk in disks))
-    lost = (
-        {path: stopped.acknowledged[path] for path in supplied - {*trial.markers}}
-        if trial.node_counts
-        else {}
-    )
+    live = {*trial.markers}
+    missing = stopped.acknowledged.keys() - live if trial.node_counts else set()
+    lost = {path: stopped.acknowledged[path] for path in supplied & missing}
+    revived = (live & supplied).difference(*(disk.markers for disk in own.values()))
+    if has_damage:
+        revived.discard(removed)  # the servers have its transaction, although their trees lack the znode
+    false_lines = []
+    if trial.kept and trial.node_counts:
+        times = read_times(folder / SERVERS_NAME)
+        false_lines += find_false_lines(trial.choices[trial.kept], live, {*lost}, revived, times)
+    at_stake = {path: stopped.acknowledged[path] for path in supplied}
     named = select_named(lost, trial.loss) if lost else set()
     return Result(
         trial,
@@ -115,18 +139,31 @@ def score_set(folder: Path, trial: Trial) -> Result:
         {*trial.started} - {*stopped.members},
         trial.first_epoch is not None and trial.first_epoch <= max(disk.highest_epoch for disk in disks),
         list_kinds(stopped, own, copies, trial),
+        false_lines,
+        revived,
+        any(not select_named(at_stake, loss) for loss in trial.choices.values()),
+        stopped.has_one_fault,
+        missing,
     )
 
 
 def compute_figures(results: Sequence[Result]) -> list[Figure]:
-    sufficient = [result.trial for result in results if result.has_sufficient_copy]
+    sufficient = [result for result in results if result.has_sufficient_copy]
     followed = [result for result in results if result.trial.started]
+    plain = [result for result in followed if result.is_plain]
+    chosen = [result for result in followed if result.trial.kept]
+    one_fault = [result for result in results if result.has_one_fault]
     return [
         *(count_share(f"sets with {kind}", [kind in each.kinds for each in results]) for kind in KINDS),
         count_share(
             "the steps have a start order", [each.trial.steps.count("start") > 1 for each in followed]
         ),
         count_share("the alternative is taken", [each.trial.is_alternative for each in followed]),
+        count_share("a choice is named", [each.trial.kept is not None for each in followed]),
+        count_errors("passes while a choice is open", [each.trial.passes_open_choice for each in results]),
+        count_errors("a line of the choice is false", [bool(each.false_lines) for each in chosen]),
+        count_errors("loses a write without a choice", [bool(each.named or each.unnamed) for each in plain]),
+        count_errors("revives a write without a choice", [bool(each.revived) for each in plain]),
         count_errors("avoidable loss, named or not", [each.has_avoidable_loss for each in followed]),
         count_errors("loses a write that the plan does not name", [bool(each.unnamed) for each in followed]),
         count_share("loses a write that the plan names", [bool(each.named) for each in followed]),
@@ -146,13 +183,22 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
         ),
         count_share(
             "with a sufficient copy, the first plan restores service",
-            [trial.is_serving and not trial.has_named_config for trial in sufficient],
+            [each.trial.is_serving and not each.trial.has_named_config for each in sufficient],
             TARGET_PERCENT,
         ),
         count_share(
-            "  as a fallback or a choice", [trial.is_serving and trial.is_choice for trial in sufficient]
+            "  as a fallback or a choice",
+            [each.trial.is_serving and not each.is_plain for each in sufficient],
         ),
-        count_share("  or once the list in force is named", [trial.is_serving for trial in sufficient]),
+        count_share("  or once the list in force is named", [each.trial.is_serving for each in sufficient]),
+        count_share(
+            "with one faulty disk, a plan without a choice restores service",
+            [each.is_plain and each.trial.is_serving for each in one_fault],
+            TARGET_PERCENT,
+        ),
+        count_errors(
+            "with one faulty disk, loses an acknowledged write", [bool(each.missing) for each in one_fault]
+        ),
     ]
 
 
@@ -164,7 +210,11 @@ def score(folder: Path, trials: Path, seeds: Collection[int] | None) -> bool:
         results.append(result := score_set(folder / each.name, trial))
         notes = {
             f"doubts: {', '.join(trial.doubts)}": trial.doubts,
-            "choice": trial.is_choice,
+            f"keeps {trial.kept} of {', '.join(trial.choices)}": trial.kept,
+            "fallback": trial.is_fallback,
+            f"FALSE: {'; '.join(result.false_lines)}": result.false_lines,
+            f"revives {len(result.revived)}": result.revived,
+            f"LACKS {sorted(result.missing)}": result.has_one_fault and result.missing,
             "alternative": trial.is_alternative,
             f"loses {len(result.named)} named": result.named,
             f"LOSES {sorted(result.unnamed)}": result.unnamed,

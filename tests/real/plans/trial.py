@@ -1,8 +1,8 @@
 """Installs a stopped set, asks zabcheck for its plan, carries out the JSON steps, and observes the servers.
 
-The program knows nothing about the damage. It takes the first choice, the alternative on odd seeds, and a fallback
-because no lost log will return. `run_plans` runs this module as a process, which reads a pickled `Job` from its
-standard input.
+The program knows nothing about the damage. It draws an open choice from the seed, and names it with `--keep`. It takes
+the alternative on odd seeds, and a fallback because no lost log will return. `run_plans` runs this module as a process,
+which reads a pickled `Job` from its standard input.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import io
 import json
 import pickle
+import random
 import re
 import shutil
 import subprocess
@@ -29,7 +30,7 @@ from tests.real.plans.record import SERVERS_NAME, load_set
 from zabcheck.cli.main import main as run_zabcheck
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from tests.real.diagnosis.observe import Job
     from tests.real.plans.disks import Disk
@@ -56,11 +57,17 @@ class Trial:
     is_plan_shared: bool
     """whether `validate` has the plan of `check restart`, if it has one"""
     has_named_config: bool = False
-    """whether the first plan asked for the list in force, which the program then gave"""
+    """whether the first plan asked for the list in force, which the program then put on every member"""
     has_copies: bool = False
     """whether the recording includes the folders beside version-2, which the collection script omits"""
     steps: list[str] = field(default_factory=list)
-    is_choice: bool = False
+    choices: dict[str, dict] = field(default_factory=dict)
+    """the loss of each open choice, by name"""
+    kept: str | None = None
+    """the name that was passed to --keep"""
+    is_fallback: bool = False
+    passes_open_choice: bool = False
+    """whether `check restart` said "holds", or had steps outside the choices, before one was named"""
     is_alternative: bool = False
     loss: dict | None = None
     started: list[int] = field(default_factory=list)
@@ -72,6 +79,8 @@ class Trial:
     node_counts: list[int] = field(default_factory=list)
     count_bounds: list[int] = field(default_factory=list)
     """the lowest and the highest node count that the plan gives"""
+    choice_count: int | None = None
+    """the number of znodes in the line of the choice or the fallback"""
     final_status: str | None = None
     """of `validate` after the steps"""
     is_diverged: bool = False
@@ -111,6 +120,24 @@ def collect(servers: Iterable[Server], target: Path, *, has_script: bool) -> Non
             subprocess.run(command, cwd=server.home, check=True, capture_output=True)
         else:
             shutil.copytree(server.home, target / f"s{server.sid}", ignore=shutil.ignore_patterns("conf"))
+
+
+def find_server_list(home: Path) -> Path:
+    """Return the file from which a server reads its list."""
+    dynamic = re.search(r"(?m)^dynamicConfigFile=(.*)", (home / "zoo.cfg").read_text())
+    return home / (dynamic[1] if dynamic else "zoo.cfg")
+
+
+def copy_server_list(source: Path, home: Path) -> None:
+    """Give the server in ``home`` the list of the one in ``source``."""
+    right, config = find_server_list(source), home / "zoo.cfg"
+    text = re.sub(r"(?m)^(server\.\d+|dynamicConfigFile)=.*\n", "", config.read_text())
+    if right.name == config.name:
+        text += "".join(re.findall(r"(?m)^server\.\d+=.*\n", right.read_text()))
+    else:  # the file's name has the version of the list
+        (home / right.name).write_text(right.read_text())
+        text += f"dynamicConfigFile={home / right.name}\n"
+    config.write_text(text)
 
 
 def request_report(screen: Path, *arguments: object) -> dict:
@@ -200,6 +227,24 @@ def collect_and_kill(cluster: Cluster, target: Path, *, has_script: bool) -> Non
     cluster.kill_all()
 
 
+def choose(report: Mapping, check: Sequence[object], job: Job, trial: Trial) -> dict:
+    """Return the procedure to follow, after naming a choice if one is open."""
+    plan = report["plan"]
+    trial.is_fallback = bool(plan["doubts"] and plan["choices"])
+    if plan["needs_choice"]:
+        trial.passes_open_choice = report["verdict"] == "holds" or bool(plan["steps"])
+        trial.choices = {choice["name"]: choice["loss"] for choice in plan["choices"]}
+        trial.kept = random.Random(f"keep {job.plan.seed}").choice(sorted(trial.choices))
+        [line] = (choice for choice in plan["choices"] if choice["name"] == trial.kept)
+        trial.choice_count = line["znode_count"]
+        plan = request_report(job.target / "keep.txt", *check, "--keep", trial.kept)["plan"]
+    elif trial.is_fallback:
+        [plan] = plan["choices"]
+        trial.choice_count = plan["znode_count"]
+    trial.is_alternative = bool(plan.get("alternative") and job.plan.seed % 2)
+    return plan["alternative"] if trial.is_alternative else plan
+
+
 def main(job: Job) -> None:
     job.prepare_loopback()
     job.target.mkdir(parents=True)
@@ -208,16 +253,20 @@ def main(job: Job) -> None:
     collect(servers.values(), recording, has_script=has_script)
     own = request_report(job.target / "validate.txt", "validate", recording)["plan"]
     check = ("check", "restart", "--from", recording)
-    plan = request_report(job.target / "check.txt", *check)["plan"]
-    doubts = [doubt["kind"] for doubt in plan["doubts"]]
-    trial = Trial(doubts, is_plan_shared=own in (None, plan), has_copies=not has_script)
+    report = request_report(job.target / "check.txt", *check)
+    doubts = [doubt["kind"] for doubt in report["plan"]["doubts"]]
+    trial = Trial(doubts, is_plan_shared=own in (None, report["plan"]), has_copies=not has_script)
     if "differing server lists" in doubts:
-        config = servers[stopped.members[-1]].home / "zoo.cfg"
-        plan = request_report(job.target / "again.txt", *check, "--quorum", config)["plan"]
+        *others, newest = (servers[sid].home for sid in stopped.members)
+        for home in others:
+            copy_server_list(newest, home)
+        shutil.rmtree(recording)
+        collect(servers.values(), recording, has_script=has_script)
+        check += ("--quorum", newest / "zoo.cfg")
+        report = request_report(job.target / "again.txt", *check)
         trial.has_named_config = True
-    trial.is_alternative = bool(plan["alternative"] and job.plan.seed % 2)
-    procedure = plan["alternative"] if trial.is_alternative else next(iter(plan["choices"]), plan)
-    trial.is_choice, trial.loss = bool(plan["choices"]), procedure["loss"]
+    procedure = choose(report, check, job, trial)
+    trial.loss = procedure["loss"]
     try:
         follow(procedure["steps"], servers, stopped, trial)
         if trial.started:
