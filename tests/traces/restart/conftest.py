@@ -20,3 +20,9 @@ def ensembles(tmp_path_factory):
 def recoveries(tmp_path_factory):
     """Likewise, the recordings of operators' recoveries."""
     return unpack("recoveries.tar.xz", tmp_path_factory.mktemp("restart"))
+
+
+@pytest.fixture(scope="session")
+def recorded_choices(tmp_path_factory):
+    """Likewise, the recordings in which the operator must choose."""
+    return unpack("choices.tar.xz", tmp_path_factory.mktemp("restart"))
