@@ -1,14 +1,21 @@
-"""The oracle of recovery plans: its scoring, and one set on real servers."""
+"""The oracle of recovery plans: its scoring, and samples on real servers."""
 
 from __future__ import annotations
 
+import shutil
+
 import pytest
 
+from tests.real.diagnosis.cluster import Server, parse_srvr
+from tests.real.jars import require_build
 from tests.real.plans.__main__ import main
 from tests.real.plans.disks import Disk
+from tests.real.plans.lines import find_false_lines
 from tests.real.plans.score import Result, can_keep_all, compute_figures, select_named
-from tests.real.plans.trial import Trial, select_worst_quorum
+from tests.real.plans.trial import Trial, change_files, request_report, select_worst_quorum
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
+from tests.real.test_remedies import Deployment
+from zabcheck.implementation.local.apache import build_classpath
 
 
 @pytest.mark.slow
@@ -46,8 +53,26 @@ def test_a_sound_snapshot_suffices_with_a_log_that_continues_it(snapshot, last, 
 @pytest.mark.parametrize(
     ("observed", "scored", "missed"),
     [
-        ({}, {"named": {"/a"}, "has_sufficient_copy": False}, []),
-        ({}, {"named": {"/a"}}, ["avoidable loss, named or not"]),
+        ({"is_fallback": True}, {"named": {"/a"}, "has_sufficient_copy": False}, []),
+        ({}, {"named": {"/a"}, "has_sufficient_copy": False}, ["loses a write without a choice"]),
+        ({"kept": "1"}, {"named": {"/a"}}, ["avoidable loss, named or not"]),
+        ({"kept": "1"}, {"named": {"/a"}, "has_complete_choice": True}, []),
+        ({"kept": "1"}, {"false_lines": ["given_up omits /a"]}, ["a line of the choice is false"]),
+        ({"kept": "1"}, {"revived": {"/a"}}, []),
+        ({}, {"revived": {"/a"}}, ["revives a write without a choice"]),
+        ({"passes_open_choice": True}, {}, ["passes while a choice is open"]),
+        ({}, {"has_one_fault": True}, []),
+        (
+            {"kept": "1"},
+            {"has_one_fault": True},
+            ["with one faulty disk, a plan without a choice restores service"],
+        ),
+        (
+            {},
+            {"has_one_fault": True, "missing": {"/a"}},
+            ["with one faulty disk, loses an acknowledged write"],
+        ),
+        ({"node_counts": [6], "choice_count": 6}, {}, ["the node count is outside the plan's bounds"]),
         ({}, {"reuses_epoch": True}, ["the new epoch is not above all supplied ones"]),
         ({"node_counts": [5, 7]}, {}, []),
         ({"node_counts": [4, 5]}, {}, ["the node count is outside the plan's bounds"]),
@@ -67,6 +92,102 @@ def test_each_fault_misses_its_target(observed, scored, missed) -> None:
         kinds=[],
     )
     assert [each.label for each in compute_figures([result._replace(**scored)]) if not each.is_met] == missed
+
+
+def describe_writes(*paths, **changes):
+    return {
+        "count": len(paths),
+        "is_count_exact": True,
+        "first_time": 1,
+        "last_time": 2,
+        "paths": paths,
+    } | changes
+
+
+@pytest.mark.parametrize(
+    ("lines", "false_lines"),
+    [
+        ({}, []),
+        ({"given_up": describe_writes("/m0-1", "/a", count=0, is_count_exact=False)}, []),
+        ({"given_up": describe_writes()}, ["given_up omits ['/m0-1']"]),
+        ({"given_up": describe_writes("/m0-1", "/m0-2")}, ["given_up names ['/m0-2'], which the tree has"]),
+        ({"given_up": describe_writes("/m0-1", count=0)}, ["given_up counts 0 writes, but names 1 markers"]),
+        ({"brought_back": describe_writes()}, ["brought_back omits ['/m0-2']"]),
+        (
+            {"brought_back": describe_writes("/m0-1", "/m0-2")},
+            ["brought_back names ['/m0-1'], which the tree lacks"],
+        ),
+        (
+            {"brought_back": describe_writes("/m0-2", last_time=1)},
+            ["brought_back names a marker outside its times"],
+        ),
+    ],
+)
+def test_finds_each_false_line_of_a_choice(lines, false_lines) -> None:
+    loss = {"given_up": describe_writes("/m0-1"), "brought_back": describe_writes("/m0-2")} | lines
+    found = find_false_lines(loss, {"/m0-2"}, {"/m0-1"}, {"/m0-2"}, {"/m0-1": 1, "/m0-2": 2})
+    assert list(found) == false_lines
+
+
+def serve_after_lost_volume(ensemble):
+    """Let a lagging and a wiped server serve, and return the writes that they lack and those that only they have."""
+    lagging = ensemble.start_and_fill()
+    holder = ensemble.leader()
+    (wiped,) = ensemble.clients.keys() - {lagging, holder}
+    common = dict(ensemble.acknowledged)
+    ensemble.kill(lagging)
+    ensemble.write(3)
+    tail = ensemble.acknowledged.keys() - common.keys()
+    for sid in (holder, wiped):
+        ensemble.kill(sid)
+    for folder in list(ensemble.get_home(wiped).glob("*/version-2")):
+        shutil.rmtree(folder)
+    for sid in (lagging, wiped):
+        ensemble.start(sid)
+    ensemble.write(2)
+    ensemble.wait_until_idle()
+    for sid in (lagging, wiped):
+        ensemble.kill(sid)
+    return tail, ensemble.acknowledged.keys() - common.keys() - tail
+
+
+@pytest.mark.servers
+@pytest.mark.filterwarnings("ignore")
+def test_each_choice_after_a_lost_volume_gives_up_exactly_the_writes_that_it_names(tmp_path) -> None:
+    ensemble = Deployment(tmp_path / "live", build_classpath(require_build()))
+    homes = {sid: ensemble.get_home(sid) for sid in ensemble.clients}
+    try:
+        tail, later = serve_after_lost_volume(ensemble)
+        written, recording = ensemble.acknowledged, tmp_path / "recording"
+        for home in homes.values():
+            shutil.copytree(home, recording / home.name)
+        check = (tmp_path / "screen.txt", "check", "restart", "--from", recording)
+        report = request_report(*check)
+        assert report["verdict"] != "holds"
+        choices = report["plan"]["choices"]
+        assert sorted(choice["served_last"] for choice in choices) == [False, True]
+        for choice in choices:
+            given_up, brought_back = (tail, set()) if choice["served_last"] else (later, tail)
+            plan = request_report(*check, "--keep", choice["name"])["plan"]
+            for key, paths in (("given_up", given_up), ("brought_back", brought_back)):
+                assert (plan["loss"][key]["count"], {*plan["loss"][key]["paths"]}) == (len(paths), paths)
+            for home in homes.values():
+                shutil.rmtree(home)
+                shutil.copytree(recording / home.name, home)
+            for step in plan["steps"]:
+                change_files(step, homes)
+                if step["kind"] == "start":
+                    for sid in step["servers"]:
+                        ensemble.start(sid)
+                    ensemble.leader()
+            for sid, port in ensemble.clients.items():
+                response = Server(sid, homes[sid], port, 0, 0, None).probe().response
+                assert int(parse_srvr(response)["Node count"]) == choice["znode_count"]
+            ensemble.acknowledged = {path: written[path] for path in written.keys() - given_up}
+            ensemble.assert_trees_complete()
+            ensemble.stop()
+    finally:
+        ensemble.stop()
 
 
 @pytest.mark.servers
