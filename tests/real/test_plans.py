@@ -12,7 +12,7 @@ from tests.real.plans.__main__ import main
 from tests.real.plans.disks import Disk
 from tests.real.plans.lines import find_false_lines
 from tests.real.plans.score import Result, can_keep_all, compute_figures, select_named
-from tests.real.plans.trial import Trial, change_files, request_report, select_worst_quorum
+from tests.real.plans.trial import Trial, change_files, copy_server_list, request_report, select_worst_quorum
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
 from tests.real.test_remedies import Deployment
 from zabcheck.implementation.local.apache import build_classpath
@@ -127,6 +127,22 @@ def test_finds_each_false_line_of_a_choice(lines, false_lines) -> None:
     loss = {"given_up": describe_writes("/m0-1"), "brought_back": describe_writes("/m0-2")} | lines
     found = find_false_lines(loss, {"/m0-2"}, {"/m0-1"}, {"/m0-2"}, {"/m0-1": 1, "/m0-2": 2})
     assert list(found) == false_lines
+
+
+@pytest.mark.parametrize("stale", ["server.1=old:1:2", "dynamicConfigFile=zoo.cfg.dynamic.1"])
+def test_a_server_gets_the_list_of_another_and_keeps_its_settings(stale, tmp_path) -> None:
+    right, home, servers = tmp_path / "right", tmp_path / "home", "server.1=a:1:2\nserver.2=b:1:2\n"
+    for folder in (right, home):
+        folder.mkdir()
+    (home / "zoo.cfg").write_text(f"{stale}\ndataDir=own\n")
+    (right / "zoo.cfg").write_text(f"dataDir=other\n{servers}")
+    copy_server_list(right, home)
+    assert (home / "zoo.cfg").read_text() == f"dataDir=own\n{servers}"
+    (right / "zoo.cfg").write_text(f"dynamicConfigFile={right}/zoo.cfg.dynamic.2\n")
+    (right / "zoo.cfg.dynamic.2").write_text(servers)
+    copy_server_list(right, home)
+    assert (home / "zoo.cfg").read_text() == f"dataDir=own\ndynamicConfigFile={home}/zoo.cfg.dynamic.2\n"
+    assert (home / "zoo.cfg.dynamic.2").read_text() == servers
 
 
 def serve_after_lost_volume(ensemble):
