@@ -156,8 +156,10 @@ class Oracle:
         is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
         if is_complete and not (self.omitted or self.may_hide_epoch) and self.supplied <= self.logged:
             yield "needless choice: one disk has everything"
+        newest = max((each.epochs[0].serial for each in self.images if each.epochs), default=0)
         for image in sound:
-            unwanted = self.list_omitted(image) if image.epoch == self.epoch else set()
+            is_newest = any(each.serial == newest and each.is_established for each in image.epochs[:1])
+            unwanted = self.list_omitted(image) if is_newest or image.epoch == self.epoch else set()
             if not any(image.history <= each and not unwanted & each for each in kept):
                 yield f"missing choice: none continues {image.last:#x} in epoch {image.epoch}"
 
