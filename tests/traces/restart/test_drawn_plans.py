@@ -22,36 +22,15 @@ WITH_FEATURES += (60028, 60034, 60083, 60105, 60115, 60341, 61021, 61032, 61132,
 WITH_FEATURES += (61418, 61430, 61459, 70156, 70207, 70309, 70315, 80182, 90154, 90191, 102065)
 WITH_FEATURES += (100212, 100218, 110270, 110414, 110516, 110573, 110147, 110672, 140055, 160285)
 WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 20348, 30113)
+WITH_INCIDENTS = (20, 26, 28, 33, 35, 37, 67, 96, 101, 128, 139, 141, 160, 164, 182)
+# CI omits these.
+LONG = (0, 1, 3, 4, 5, 6, 8, 9, 10, 11, 13, 28, 33, 37, 67, 139, 141, 149, 164, 184, 221, 411, 10272, 30113)
+LONG += (50040, 50048, 50090, 50117, 50119, 51132, 60028, 60034, 60083, 61021, 61132)
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases(
-    "0",
-    "1",
-    "3",
-    "4",
-    "5",
-    "10",
-    "11",
-    "149",
-    "184",
-    "221",
-    "411",
-    "10272",
-    "30113",
-    "50040",
-    "50048",
-    "50090",
-    "50117",
-    "50119",
-    "51132",
-    "60028",
-    "60034",
-    "60083",
-    "61021",
-    "61132",
-)
-@pytest.mark.parametrize("seed", [*range(14), *WITHOUT_FEATURES, *WITH_FEATURES])
+@pytest.mark.long_cases(*map(str, LONG))
+@pytest.mark.parametrize("seed", [*range(14), *WITH_INCIDENTS, *WITHOUT_FEATURES, *WITH_FEATURES])
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
     has_incidents = seed not in WITH_FEATURES + WITHOUT_FEATURES
     trial = Trial(
