@@ -125,8 +125,10 @@ def _describe_writes(writes: ClientWrites) -> str:
     shown = [*writes.paths[:MAX_SHOWN_PATHS], *(["others"] if writes.paths[MAX_SHOWN_PATHS:] else [])]
     paths = f" to {join_with_and(shown)}" if shown else ""
     if writes.first_time is None or writes.last_time is None:
-        subject = "client writes" if paths else "transactions that may be client writes"
-        return f"{subject}{paths} (no supplied log shows their number or times)"
+        subject = (
+            f"a tree's state of {join_with_and(shown)}" if shown else "transactions that may be client writes"
+        )
+        return f"{subject} (no supplied log shows the number or times of the writes)"
     count, period = (
         format_count(writes.count, "client write"),
         _format_period(writes.first_time, writes.last_time),

@@ -43,6 +43,11 @@ def find_fork(one: Disk, other: Disk) -> int | None:
     return min(forks, default=None)
 
 
+def share_record(one: Disk, other: Disk) -> bool:
+    """Return whether both logs have some zxid."""
+    return any(clip_runs(other.runs, run.first, run.last) for run in one.runs)
+
+
 def _read_write_times(disk: Disk) -> dict[int, int]:
     """Return the time of each transaction that the tree shows, by zxid."""
     times: dict[int, int] = {}

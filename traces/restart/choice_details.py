@@ -27,8 +27,10 @@ MAX_PATHS = 10_000
 class ChoiceDescriber:
     """Compares the source of each choice with the other supplied data."""
 
-    def __init__(self, ensemble: StoppedEnsemble, choices: Mapping[Disk, Procedure]) -> None:
-        self._ensemble, self._choices, self._comparer = ensemble, choices, HistoryComparer(ensemble)
+    def __init__(
+        self, ensemble: StoppedEnsemble, comparer: HistoryComparer, choices: Mapping[Disk, Procedure]
+    ) -> None:
+        self._ensemble, self._choices, self._comparer = ensemble, choices, comparer
         self._copies = [source for source, choice in choices.items() if choice.folder]
 
     def describe_all(self) -> dict[Disk, Procedure]:
@@ -85,8 +87,9 @@ class ChoiceDescriber:
         def has_same_transactions(other: Disk) -> bool:
             return self._comparer.includes(kept, other) and self._comparer.includes(other, kept)
 
-        # A disk that no choice keeps, such as a damaged one, may have served later.
-        others = [each for each in self._holders if each is not kept and not has_same_transactions(each)]
+        # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
+        joined = (each for each in self._ensemble.at_stake if each.current_epoch > kept.current_epoch)
+        others = [each for each in (*self._holders, *joined) if not has_same_transactions(each)]
         copies = [*self._copies, *self._ensemble.copies.folders]
         return bool(others) and all(self._comparer.served_after(kept, each, copies) for each in others)
 
@@ -114,8 +117,8 @@ class ChoiceDescriber:
                     ensemble.recording.layouts[copy.server].copies,
                 )
                 others = (name for name, files in parts.items() if any(file.name in names for file in files))
-                for each in dict.fromkeys((folder, *others)):
-                    yield GivenUpFolder(copy.server, each, is_copy=True)
+                for name in dict.fromkeys((folder, *others)):
+                    yield GivenUpFolder(copy.server, name, is_copy=True)
 
     def _summarize(self, writes: OwnWrites) -> ClientWrites:
         times = [time for time, _ in writes.logged]

@@ -10,9 +10,10 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
-from zabcheck.traces.disks.forks import find_fork
+from zabcheck.traces.disks.forks import find_fork, share_record
 from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
+from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.results.restart import DiskKind
@@ -155,13 +156,25 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     for each in () if base.recovery.damage else dict.fromkeys((base, holder)):
         chain = LogChain(holder, base, others, guess_from=each)
         if base.snapshot in chain.snapshots and (disk := chain.build_disk(reader, base.snapshot)):
-            return disk if has_one_history(disk, holder) else None
+            return disk if has_one_history(disk, holder, others) else None
     return None
 
 
-def has_one_history(combined: Disk, holder: Disk) -> bool:
-    """Return whether all files of a combined disk are from the holder's history. Their zxids cannot show that."""
-    return find_fork(combined, combined) is None and find_fork(combined, holder) is None
+def has_one_history(combined: Disk, holder: Disk, others: Iterable[Disk]) -> bool:
+    """Return whether all files of a combined disk may be from the holder's history. Their zxids cannot show that."""
+    if find_fork(combined, combined) is not None or find_fork(combined, holder) is not None:
+        return False
+    # If epoch numbers were used again, the snapshot may have writes that a digest shows this epoch to omit.
+    relatives = (each for each in (holder, *others) if share_record(combined, each))
+    verified = [
+        link
+        for disk in relatives
+        if not any(compare_logs([combined, disk]))
+        for link in disk.links
+        if link.after <= combined.last_zxid and link.after in disk.digests.verified_epoch_starts
+    ]
+    written = list_written_zxids(combined.build_tree()) if verified else []
+    return not any(has_zxid_between(written, link.before, link.after) for link in verified)
 
 
 def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:

@@ -90,7 +90,7 @@ class Copies:
         return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
-        holders = list_holders(copy, disks)
+        holders = list_holders(copy, disks, [*self.folders])
         is_empty = not get_counter(copy.covered_or_logged_zxid) and holders == [*disks]
         if is_empty or any((disk.repaired or disk).is_sound for disk in holders):
             if copy.snapshot_end > self._newest:

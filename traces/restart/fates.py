@@ -11,11 +11,17 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.model.transaction import Txn
 from zabcheck.traces.restart.commits import shows_commit
+from zabcheck.traces.restart.ranges import Ranges
 
 if TYPE_CHECKING:
-    from zabcheck.model.transaction import Txn
-    from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
+    from collections.abc import Mapping, Sequence
+
+    from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.restart.problem import StoppedEnsemble
+    from zabcheck.traces.restart.ranges import Span
+    from zabcheck.traces.results.restart import ZxidRange
 
 
 class Fate(Enum):
@@ -30,34 +36,67 @@ class Fate(Enum):
 UNDECIDED = (Fate.ONLY_IN_COPY, Fate.OMITTED)
 
 
-def decide_fates(ensemble: StoppedEnsemble, problem: RestartProblem) -> dict[Txn, Fate]:
-    """Return the fate of each range of a problem that includes the copies. It depends on no change to the disks."""
-    return {txn: _decide(txn, ensemble, problem) for txn in problem.ranges}
+class Fates:
+    """The fate of each range of transactions on some disks. It depends on no change to the disks."""
 
+    def __init__(
+        self,
+        ensemble: StoppedEnsemble,
+        spans: Mapping[Txn, Span | ZxidRange],
+        histories: Mapping[Disk, frozenset[Txn]],
+    ) -> None:
+        self._ensemble, self._histories = ensemble, histories
+        self._at_stake = [disk for disk in ensemble.at_stake if disk in histories]
+        self.by_txn = {txn: self._decide(txn, span) for txn, span in spans.items()}
 
-def _decide(txn: Txn, ensemble: StoppedEnsemble, problem: RestartProblem) -> Fate:
-    members, epochs, span = ensemble.recording.members, ensemble.epochs, problem.ranges[txn]
-    holders = [disk for disk in ensemble.at_stake if txn in problem.histories[disk]]
-    epoch = max(map(ensemble.copies.find_joined_epoch, holders), default=0)
-    witnesses = [
-        disk
-        for disk in ensemble.at_stake
-        if disk.is_whole
-        and disk not in holders
-        and (disk.current_epoch > epoch or get_epoch(disk.covered_or_logged_zxid) > get_epoch(span.last))
-    ]
-    # A server that lacks the range within the holders' epoch has skipped it.
-    on_disks = frozenset(disk.server for disk in holders if disk in ensemble.found.values())
-    if members.is_quorum(on_disks) and all(disk.current_epoch <= epoch for disk in witnesses):
-        return Fate.KEPT
-    if witnesses:
-        return Fate.OMITTED
-    if all(disk in ensemble.copies.folders for disk in holders):
-        return Fate.ONLY_IN_COPY
-    if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= epoch:
-        return Fate.KEPT
-    # The history of the later epoch is unknown, but it began with every commit.
-    is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(
-        span.first, holders, members.quorums, upgrades_sessions=members.upgrades_sessions
-    )
-    return Fate.KEPT if is_committed else Fate.OMITTED
+    @classmethod
+    def among(cls, ensemble: StoppedEnsemble, disks: Sequence[Disk]) -> Fates:
+        """Return the fates that these disks give each other, regardless of another history with the same zxids."""
+        ranges = Ranges(disks)
+        histories = {disk: frozenset(ranges.list_history(disk)) for disk in disks}
+        held = frozenset[Txn]().union(*histories.values())
+        return cls(ensemble, {span.txn: span for span in ranges.spans if span.txn in held}, histories)
+
+    def select(self, disk: Disk, *fates: Fate) -> set[Txn]:
+        """Return the ranges of a disk that have one of the fates."""
+        return {txn for txn in self._histories[disk] if self.by_txn.get(txn) in fates}
+
+    def has_history_of(self, better: Disk, disk: Disk) -> bool:
+        """Return whether a disk offers no other history. It does if it lacks only what the operator may give up."""
+        held, own = (self.select(each, *Fate) for each in (better, disk))
+        if not own <= held:
+            return False
+        if own == held or self.select(better, Fate.KEPT) - own:
+            return True
+        lacks_all_of_a_fate = any(
+            self.select(better, fate) and not self.select(disk, fate) for fate in UNDECIDED
+        )
+        return not (lacks_all_of_a_fate or disk.current_epoch > better.current_epoch)
+
+    def _decide(self, txn: Txn, span: Span | ZxidRange) -> Fate:
+        ensemble = self._ensemble
+        members, epochs = ensemble.recording.members, ensemble.epochs
+        holders = [disk for disk in self._at_stake if txn in self._histories[disk]]
+        epoch = max(map(ensemble.copies.find_joined_epoch, holders), default=0)
+        witnesses = [
+            disk
+            for disk in self._at_stake
+            if disk.is_whole
+            and disk not in holders
+            and (disk.current_epoch > epoch or get_epoch(disk.covered_or_logged_zxid) > get_epoch(span.last))
+        ]
+        # A server that lacks the range within the holders' epoch has skipped it.
+        on_disks = frozenset(disk.server for disk in holders if disk in ensemble.found.values())
+        if members.is_quorum(on_disks) and all(disk.current_epoch <= epoch for disk in witnesses):
+            return Fate.KEPT
+        if witnesses:
+            return Fate.OMITTED
+        if all(disk in ensemble.copies.folders for disk in holders):
+            return Fate.ONLY_IN_COPY
+        if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= epoch:
+            return Fate.KEPT
+        # The history of the later epoch is unknown, but it began with every commit.
+        is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(
+            span.first, holders, members.quorums, upgrades_sessions=members.upgrades_sessions
+        )
+        return Fate.KEPT if is_committed else Fate.OMITTED

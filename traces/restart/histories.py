@@ -11,7 +11,7 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
-from zabcheck.traces.disks.forks import find_fork
+from zabcheck.traces.disks.forks import find_fork, share_record
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
@@ -78,7 +78,8 @@ class HistoryComparer:
         return part.is_logged and not part.spans
 
     def _list_relatives(self, disk: Disk) -> list[Disk]:
-        return [disk, *(each for each in self._ensemble.at_stake if self.are_related(disk, each))]
+        supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)
+        return [disk, *(each for each in supplied if each is not disk and self.are_related(disk, each))]
 
     def _compute_spans(self, disk: Disk) -> list[Span]:
         """Return the history of a disk. Only its relatives can show where its epochs end."""
@@ -110,7 +111,7 @@ class HistoryComparer:
             return None, True
         fork = self._find_fork(one, other)
         if fork is None:
-            return None, is_damaged or _share_record(one, other) or self._have_same_beginning(one, other)
+            return None, is_damaged or share_record(one, other) or self._have_same_beginning(one, other)
         if get_counter(fork) > 1:
             return fork, all(clip_runs(disk.runs, fork - 1, fork - 1) for disk in (one, other))
         return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
@@ -204,10 +205,6 @@ def _trim(first: int, last: int) -> Iterator[tuple[int, int]]:
     """Yield a range unless it is empty, or only reaches from the end of one epoch to the start of another."""
     if first <= last and get_counter(last):
         yield first, last
-
-
-def _share_record(one: Disk, other: Disk) -> bool:
-    return any(clip_runs(other.runs, run.first, run.last) for run in one.runs)
 
 
 def _have_same_beginning(one: Disk, other: Disk) -> bool:

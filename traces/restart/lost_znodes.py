@@ -34,7 +34,7 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
             is_better = fits_digests or (
                 not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied)
             )
-            if is_better and has_one_history(older, disk):
+            if is_better and has_one_history(older, disk, supplied):
                 return older
     return None
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from functools import cache, cached_property
+from functools import cache
 from itertools import product
 from typing import TYPE_CHECKING
 
@@ -21,8 +21,8 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.choice_details import ChoiceDescriber
 from zabcheck.traces.restart.choices import keep_choice, name_choices
-from zabcheck.traces.restart.doubts import compare_logs
-from zabcheck.traces.restart.fates import UNDECIDED, Fate, decide_fates
+from zabcheck.traces.restart.fates import UNDECIDED, Fate, Fates
+from zabcheck.traces.restart.histories import HistoryComparer
 from zabcheck.traces.restart.hosts import are_pods, find_hosts
 from zabcheck.traces.restart.last_check import check_plan
 from zabcheck.traces.restart.lost_znodes import has_lost_znodes
@@ -106,16 +106,14 @@ class _Planner:
         self._disks = ensemble.repaired
         self._problem = ensemble.build_problem(self._disks, has_copies=True)
         self._doubts = self._problem.result.limitations  # of the latest search
+        self._fates = Fates(ensemble, self._problem.ranges, self._problem.histories)
+        self._comparer = HistoryComparer(ensemble)
         # If only a copy may be part of the disk, all data is known, and replacing the disk removes the doubt.
         layouts = ensemble.recording.layouts
         self._unclear = {sid for sid, each in layouts.items() if each.unread in each.copies}
 
-    @cached_property
-    def _fates(self) -> dict[Txn, Fate]:
-        return decide_fates(self._ensemble, self._problem)
-
     def has_undecided_ranges(self) -> bool:
-        return any(fate in UNDECIDED for fate in self._fates.values())
+        return any(fate in UNDECIDED for fate in self._fates.by_txn.values())
 
     def complete(self, plan: RecoveryPlan) -> RecoveryPlan:
         ensemble = self._ensemble
@@ -140,7 +138,7 @@ class _Planner:
                 choices[source] = choice
         if not choices:
             return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
-        choices = ChoiceDescriber(ensemble, choices).describe_all()
+        choices = ChoiceDescriber(ensemble, self._comparer, choices).describe_all()
         ranked = [
             choices[source]
             for source in sorted(choices, key=lambda each: self._rank_choice(each, choices[each]))
@@ -170,11 +168,8 @@ class _Planner:
         is_fallback = doubt.kind in MISSING_DATA_DOUBTS and replaceable.issuperset(doubt.servers)
         return is_fallback or doubt.kind is DoubtKind.REPLACED_HISTORY
 
-    def _select_held(self, disk: Disk, *fates: Fate) -> set[Txn]:
-        return {txn for txn in self._problem.histories[disk] if self._fates.get(txn) in fates}
-
     def _is_undisputed(self, source: Disk) -> bool:
-        has_all = self._select_held(source, Fate.KEPT) == self._fates.keys()
+        has_all = self._fates.select(source, Fate.KEPT) == self._fates.by_txn.keys()
         return has_all and not self._ensemble.list_rivals(source)
 
     def _list_sources(self) -> list[Disk]:
@@ -182,8 +177,8 @@ class _Planner:
 
         def rank(disk: Disk) -> tuple[object, ...]:
             return (
-                -len(self._select_held(disk, Fate.KEPT)),
-                -len(self._select_held(disk, *UNDECIDED)),
+                -len(self._fates.select(disk, Fate.KEPT)),
+                -len(self._fates.select(disk, *UNDECIDED)),
                 not disk.runs,
                 disk.snapshot_end < self._ensemble.unlogged_zxid,
                 disk not in self._disks.values(),
@@ -206,7 +201,6 @@ class _Planner:
         return (
             self._has_history_of(better, disk)
             and ensemble.are_rivals(better, disk)
-            and not any(compare_logs([better, disk]))
             and not any(ensemble.trees.list_other_znodes(better, disk))
             and has_lost_znodes(disk, better, [*ensemble.supplied, *ensemble.copies.folders])
         )
@@ -215,16 +209,12 @@ class _Planner:
         return self._has_history_of(better, disk) and not self._ensemble.are_rivals(better, disk)
 
     def _has_history_of(self, better: Disk, disk: Disk) -> bool:
-        """Return whether a disk offers no other history. It does if it lacks only what the operator may give up."""
-        held, own = (self._select_held(each, *Fate) for each in (better, disk))
-        if not own <= held:
+        if not self._comparer.are_related(better, disk):
             return False
-        if own == held or self._select_held(better, Fate.KEPT) - own:
-            return True
-        lacks_all_of_a_fate = any(
-            self._select_held(better, fate) and not self._select_held(disk, fate) for fate in UNDECIDED
-        )
-        return not (lacks_all_of_a_fate or disk.current_epoch > better.current_epoch)
+        if all(self._comparer.are_related(better, each) for each in self._ensemble.at_stake):
+            return self._fates.has_history_of(better, disk)
+        relatives = [*self._comparer.list_relatives(better), disk]
+        return Fates.among(self._ensemble, relatives).has_history_of(better, disk)
 
     def _rank_choice(self, source: Disk, choice: Procedure) -> tuple[int, ...]:
         """Put first a copy that continues all disks, and then the smallest loss, unless a tree is probably wrong."""
@@ -235,7 +225,8 @@ class _Planner:
         has_write = has_write or self._may_replay_superseded(source)
         lost = sum(each.count for each in choice.loss.ranges)
         return (
-            -len(self._select_held(source, Fate.ONLY_IN_COPY)) * (not (lost or choice.loss.is_other_history)),
+            -len(self._fates.select(source, Fate.ONLY_IN_COPY))
+            * (not (lost or choice.loss.is_other_history)),
             has_write,
             max(lost, choice.loss.path_count),
             is_disk and source.server in trees.odd_servers,
@@ -351,7 +342,7 @@ class _Planner:
 
     def _select_revived(self, kept: Disk, rivals: Sequence[Disk]) -> set[Txn]:
         """Return the transactions of a source that a later epoch may omit."""
-        ensemble, held = self._ensemble, self._select_held(kept, *Fate)
+        ensemble, held = self._ensemble, self._fates.select(kept, *Fate)
         ends = {each.last_zxid for each in ensemble.sources}
         unloaded = [each for each in ensemble.at_stake if each.recovery.reason and each.last_zxid not in ends]
         later = [
@@ -359,7 +350,7 @@ class _Planner:
             for each in (*rivals, *ensemble.sources, *unloaded)
             if get_epoch(each.last_zxid) > kept.current_epoch
         ]
-        revived = self._select_held(kept, Fate.OMITTED).union(
+        revived = self._fates.select(kept, Fate.OMITTED).union(
             *(
                 held - self._problem.histories[each]
                 for each in later

@@ -210,7 +210,9 @@ class StoppedEnsemble:
     def build_problem(self, disks: Mapping[int, Disk], *, has_copies: bool = False) -> RestartProblem:
         """Return the problem of a start on ``disks``. Without ``has_copies``, a later copy is a doubt."""
         members, starting = self.recording.members, self.list_starting(disks)
-        abstraction = Abstraction(self, disks, [*self.copies.needed, *self.sources] if has_copies else [])
+        # Any copy may show the end of an epoch, and so that the disks lack the end of another copy.
+        relevant = self.copies.folders if self.copies.ahead else self.copies.needed
+        abstraction = Abstraction(self, disks, [*relevant, *self.sources] if has_copies else [])
         result = RestartResult(
             tuple(abstraction.summarize(disk, stays_down=disk not in starting) for disk in disks.values()),
             notes=self.recording.notes,

@@ -64,7 +64,9 @@ def _list_partial(
     """Yield the sound disks with the logs of one whose end no loaded snapshot reaches, the longest first."""
     wrong = {each.snapshot for each in supplied if each.recovery.damage}
     older = list_older_disks(reader, disk, supplied, disk.last_zxid)
-    yield from (each for each in older if each.snapshot not in wrong and has_one_history(each, disk))
+    yield from (
+        each for each in older if each.snapshot not in wrong and has_one_history(each, disk, supplied)
+    )
     for part in list_prefixes(reader, disk):
         if part.is_sound:
             yield part

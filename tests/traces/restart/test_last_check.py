@@ -13,8 +13,8 @@ from tests.traces.restart.test_fates import LATER, TAIL, add_copy
 from tests.traces.restart.test_plan import tear
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
-from zabcheck.traces.restart import fates
 from zabcheck.traces.restart.copies import Copies
+from zabcheck.traces.restart.fates import Fates
 from zabcheck.traces.restart.planner import _Planner
 from zabcheck.traces.restart.steps import StepWriter
 
@@ -64,7 +64,7 @@ MUTANTS = {
     ),
     "a later epoch is overlooked": (
         "discarded",
-        fates._decide,
+        Fates._decide,
         "if witnesses:",
         "if witnesses: return Fate.KEPT\n    if witnesses:",
         "bring back",
@@ -72,11 +72,11 @@ MUTANTS = {
     "a copy counts as old": (
         "omitted copy",
         Copies._classify,
-        "list_holders(copy, disks)",
+        "list_holders(copy, disks, [*self.folders])",
         "[*disks]",
         "lose a transaction",
     ),
-    "a copy is restored unasked": ("copy", fates._decide, "Fate.ONLY_IN_COPY", "Fate.KEPT", "has not chosen"),
+    "a copy is restored unasked": ("copy", Fates._decide, "Fate.ONLY_IN_COPY", "Fate.KEPT", "has not chosen"),
     "a choice is printed unasked": (
         "discarded",
         _Planner.complete,
