@@ -160,9 +160,13 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
     return None
 
 
-def has_one_history(combined: Disk, holder: Disk, others: Iterable[Disk]) -> bool:
+def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> bool:
     """Return whether all files of a combined disk may be from the holder's history. Their zxids cannot show that."""
-    if find_fork(combined, combined) is not None or find_fork(combined, holder) is not None:
+    names = {file.name for file in combined.files}
+    givers = (
+        each for each in others if each is not holder and any(file.name in names for file in each.files)
+    )
+    if any(find_fork(combined, each) is not None for each in (combined, holder, *givers)):
         return False
     # If epoch numbers were used again, the snapshot may have writes that a digest shows this epoch to omit.
     relatives = (each for each in (holder, *others) if share_record(combined, each))

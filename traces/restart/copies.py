@@ -19,6 +19,7 @@ from zabcheck.traces.results.restart import DiskKind
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.restart.epochs import Epochs
 
@@ -32,7 +33,8 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
         parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
         if parts and (whole := _put_back(reader, found[sid], parts)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
-                own[whole] = own.pop(part)
+                shows_later_epoch = part.accepted_epoch > whole.accepted_epoch
+                own[whole] = own[part] if shows_later_epoch else own.pop(part)
         folders |= {
             mark_gap(drop_refuted_links(copy), found.values()): folder for copy, folder in own.items()
         }
@@ -43,7 +45,7 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     """Return the disk with the logs or snapshots that were moved out of it, unless its server has run without them."""
     ordered = sorted((disk, *parts), key=lambda each: (each.last_zxid, each is disk))
     logs = {zxid: log for each in ordered for zxid, log in sort_by_zxid(each.files, "log")}
-    epochs = [file for file in disk.files if file.basename in EPOCH_FILES]
+    epochs = next(filter(None, map(_list_epoch_files, (disk, *reversed(ordered)))), [])
     pooled = reader.read(disk.server, [*logs.values(), *epochs], is_changed=True)
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
     if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
@@ -55,6 +57,10 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
         if whole.is_sound:
             return replace(whole, is_combined=True)
     return None
+
+
+def _list_epoch_files(disk: Disk) -> list[Source]:
+    return [file for file in disk.files if file.basename in EPOCH_FILES]
 
 
 class Copies:

@@ -116,6 +116,10 @@ class HistoryComparer:
             return fork, all(clip_runs(disk.runs, fork - 1, fork - 1) for disk in (one, other))
         return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
 
+    def _may_hide_fork(self, one: Disk, other: Disk) -> bool:
+        """Return whether the trees differ, and no common record shows up to where the zxids mean the same."""
+        return self._ensemble.are_rivals(one, other) and not share_record(one, other)
+
     def _find_own_writes(self, holder: Disk, other: Disk) -> OwnWrites:
         """Return the client writes of ``holder`` that ``other`` lacks."""
         part, are_rivals = self._find_own_part(holder, other), self._ensemble.are_rivals(holder, other)
@@ -139,7 +143,7 @@ class HistoryComparer:
             path for path in (*changed, *unlogged) if _identify(own, path) != _identify(others, path)
         )
         writes.paths = dict.fromkeys(differing)
-        writes.is_complete &= not unlogged
+        writes.is_complete &= not (unlogged or (writes.logged and self._may_hide_fork(holder, other)))
         return writes
 
     def _list_missed_znodes(
@@ -176,7 +180,11 @@ class HistoryComparer:
                 return False
             joined = [each for each in self._ensemble.supplied if each.current_epoch == later.current_epoch]
             is_established = self._ensemble.epochs.is_established_after(later.current_epoch - 1, joined)
-            return is_established and self.are_related(later, earlier)
+            return (
+                is_established
+                and self.are_related(later, earlier)
+                and not self._may_hide_fork(later, earlier)
+            )
 
         def has_later_record(later: Disk, earlier: Disk) -> bool:
             # No file has the time of an epoch without records. A folder of another history has not served since.

@@ -36,7 +36,9 @@ def check_plan(
             checks[-1].run(search(problem))
         usable = (*ensemble.repaired.values(), *ensemble.copies.folders) if checks else ()
         for disk in (each for each in usable if each.is_sound and each.files):
-            require(any(check.keeps(disk) for check in checks), "lose what other steps keep")
+            is_kept = any(check.keeps(disk) for check in checks)
+            # No steps may start a tree that fails its own digests.
+            require(is_kept or any(ensemble.trees.check([disk])), "lose what other steps keep")
     except RejectedPlanError as error:
         return str(error)
     return ""

@@ -71,6 +71,8 @@ class LossLines:
         written = {paths[txn] for txn in possible}
         if not all(map(self.oracle.is_sound, (each for each in self.oracle.images if each.last))):
             written.add(VICTIM)  # a wrong tree lacks its creation
+        for image in filter(self.oracle.lacks_only_unlogged_deletes, self.oracle.images):
+            written |= image.tree.keys() - self.truth.trees[image.head].keys()
         for path in line["paths"]:
             if path not in written or not self.differs(path):
                 yield f"false {key} path: {path}"
@@ -95,6 +97,7 @@ class LossLines:
                 copy.history <= self.kept
                 and not self.list_seemingly_omitted(copy)
                 and self.oracle.is_sound(copy)
+                and (copy.logged or recording / name.parts[0] / "backup/version-2" not in named)  # its logs
             ):
                 yield f"false ignored_copies: {name} is kept"
         for path in named - unite(copy.folders for copy in self.oracle.copies):

@@ -70,6 +70,8 @@ class Oracle:
         histories = self.truth.histories
         if not image.last or self.is_sound(image):
             return False
+        if self.lacks_only_unlogged_deletes(image):
+            return False
         if set(self.truth.trees[image.head]) ^ set(image.tree) != {VICTIM}:
             return True
         sound = {txn for each in self.images for txn, tree in each.trees.items() if VICTIM in tree}
@@ -77,6 +79,12 @@ class Oracle:
             image.snapshot, image.snapshot
         )  # a delete may have entered a fuzzy snapshot
         return any(histories[end] ^ histories[txn] <= self.logged for txn in sound | {ORIGIN})
+
+    def lacks_only_unlogged_deletes(self, image):
+        """Such a tree looks like a right one beside trees that have lost znodes."""
+        right = {path: node.data for path, node in self.truth.trees[image.head].items()}
+        missed = image.history - image.loaded
+        return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
