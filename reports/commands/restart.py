@@ -101,6 +101,8 @@ def summarize_restart(
 def _describe_headline(result: RestartCheck) -> str:
     restart, subject = result.restart, f"restart of ZooKeeper {result.scope['release']}"
     subject += " (assumed)" if restart.is_release_assumed else ""
+    if result.plan and result.plan.kept and not restart.is_one_order:
+        subject += " without the plan's steps"
     if result.verdict == "incomplete":
         is_repeated = result.plan is not None and result.plan.doubts == restart.limitations
         return f"{subject}: {'no start is confirmed' if is_repeated else result.reason}"

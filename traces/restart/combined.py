@@ -162,7 +162,8 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
 
 def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> bool:
     """Return whether all files of a combined disk may be from the holder's history. Their zxids cannot show that."""
-    names = {file.name for file in combined.files}
+    # The snapshot of the empty tree belongs to every history.
+    names = {file.name for file in combined.files if combined.snapshot_zxid or file is not combined.snapshot}
     givers = (
         each for each in others if each is not holder and any(file.name in names for file in each.files)
     )
