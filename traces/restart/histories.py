@@ -72,6 +72,10 @@ class HistoryComparer:
         """Return whether each zxid stands for one transaction in both histories, so that their epochs compare."""
         return one is other or self._locate_fork(one, other) == (None, True)
 
+    def have_fork(self, one: Disk, other: Disk) -> bool:
+        """Return whether some zxid is known to stand for two transactions."""
+        return self._locate_fork(one, other)[0] is not None
+
     def includes(self, disk: Disk, other: Disk) -> bool:
         """Return whether the history of a disk has all transactions of the other."""
         part = self._find_own_part(other, disk)
@@ -79,7 +83,8 @@ class HistoryComparer:
 
     def _list_relatives(self, disk: Disk) -> list[Disk]:
         supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)
-        return [disk, *(each for each in supplied if each is not disk and self.are_related(disk, each))]
+        related = (each for each in supplied if each is not disk and self.are_related(disk, each))
+        return [disk, *(each for each in related if not self._may_hide_fork(disk, each))]
 
     def _compute_spans(self, disk: Disk) -> list[Span]:
         """Return the history of a disk. Only its relatives can show where its epochs end."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.restart.replay import Hosts, RejectedPlanError, require
@@ -62,10 +63,15 @@ class _Check:
 
     def keeps(self, disk: Disk) -> bool:
         """Return whether the ensemble has all transactions of a supplied disk after these steps."""
-        return all(
-            self._histories[disk] <= self._histories[leader] and not any(compare_logs([leader, disk]))
-            for leader in self._leaders
-        )
+        for leader in self._leaders:
+            if any(compare_logs([leader, disk])):
+                return False
+            # The logs of another history would misplace the ends of the epochs.
+            related = [each for each in self._supplied if not any(compare_logs([leader, each]))]
+            ranges = Ranges([leader, disk, *related])
+            if not {*ranges.list_history(disk)} <= {*ranges.list_history(leader)}:
+                return False
+        return True
 
     def run(self, result: RestartResult) -> None:
         ensemble, steps, groups = self._ensemble, self._procedure.steps, self._procedure.start_order
@@ -132,11 +138,14 @@ class _Check:
         copies, revived = self._ensemble.copies, set()
         for zxid in self._histories[leader]:
             holders = [disk for disk in self._supplied if zxid in self._histories[disk]]
-            epoch = max(map(copies.find_joined_epoch, holders), default=0)
+            # Only an older snapshot may have it. A digest then shows whether a later epoch has continued it.
+            is_continued = any(each > zxid for each in leader.digests.verified_epoch_starts)
+            own_epoch = leader.current_epoch if is_continued else get_epoch(zxid)
+            epoch = max(map(copies.find_joined_epoch, holders), default=own_epoch)
             others = (disk for disk in self._supplied if disk.is_whole and disk not in holders)
             if any(disk.current_epoch > epoch for disk in others):
                 revived.add(zxid)
-            is_only_in_copies = all(disk in copies.folders for disk in holders)
+            is_only_in_copies = holders and all(disk in copies.folders for disk in holders)
             require(
                 self._plan.choices or not is_only_in_copies, "restore a copy that the operator has not chosen"
             )

@@ -188,7 +188,13 @@ class _Planner:
             )
 
         ranked = sorted(self._ensemble.sources, key=rank)
-        whole = [disk for disk in ranked if not any(self._exceeds(each, disk) for each in ranked)]
+        faulty = [disk for disk in ranked if any(self._exceeds(each, disk) for each in ranked)]
+        # A disk with the same data has the same fault, even if its own logs do not show that.
+        whole = [
+            disk
+            for disk in ranked
+            if not any(self._includes(each, disk) and self._includes(disk, each) for each in faulty)
+        ]
         return [
             disk
             for count, disk in enumerate(whole)
@@ -209,7 +215,7 @@ class _Planner:
         return self._has_history_of(better, disk) and not self._ensemble.are_rivals(better, disk)
 
     def _has_history_of(self, better: Disk, disk: Disk) -> bool:
-        if not self._comparer.are_related(better, disk):
+        if self._comparer.have_fork(better, disk):
             return False
         if all(self._comparer.are_related(better, each) for each in self._ensemble.at_stake):
             return self._fates.has_history_of(better, disk)

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -43,9 +44,9 @@ def run(capsys, folder, *options):
 def test_the_report_fits_a_terminal(name, options, status, ensembles, capsys):
     actual, text = run(capsys, ensembles / name, *options)
     assert actual == status
-    assert len(text.splitlines()) <= 24
-    # A command is one line, so that it can be pasted.
-    assert max(len(row) for row in text.splitlines() if not row.lstrip().startswith(("sh ", "(cd "))) <= 80
+    assert len(re.sub(r"sh -ec '[^']*'", "SCRIPT", text).splitlines()) <= 24  # a script counts as one line
+    # This command has no line break, so that it can be pasted.
+    assert max(len(row) for row in text.splitlines() if not row.lstrip().startswith("(cd ")) <= 80
 
 
 @pytest.mark.slow

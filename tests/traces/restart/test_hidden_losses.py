@@ -388,7 +388,11 @@ def test_the_choice_of_a_second_history_keeps_the_copy_that_continues_it(tmp_pat
     shutil.copytree(folder / "s2/version-2", folder / "s1/version-2")
     shutil.copytree(tmp_path / "other/s3/version-2", folder / "s3/version-2", dirs_exist_ok=True)
     plan = check(folder).plan
-    assert {each.loss.paths for each in plan.choices} == {("/x", "/y", "/z"), ("/a", "/b")}
+    assert {each.loss.paths for each in plan.choices} == {
+        ("/x", "/y", "/z"),
+        ("/a", "/b"),
+        ("/a", "/b", "/z"),  # the restore may be deliberate
+    }
 
 
 @pytest.mark.parametrize(

@@ -71,10 +71,10 @@ class LossLines:
         written = {paths[txn] for txn in possible}
         if not all(map(self.oracle.is_sound, (each for each in self.oracle.images if each.last))):
             written.add(VICTIM)  # a wrong tree lacks its creation
-        for image in filter(self.oracle.lacks_only_unlogged_deletes, self.oracle.images):
-            written |= image.tree.keys() - self.truth.trees[image.head].keys()
         for path in line["paths"]:
-            if path not in written or not self.differs(path):
+            # Without a logged write, the line claims only that some tree has another state of the znode.
+            claims_write = line["count"] or line["is_count_exact"]
+            if (claims_write and path not in written) or not self.differs(path):
                 yield f"false {key} path: {path}"
 
     def differs(self, path):

@@ -1,6 +1,6 @@
 """Compares the result of a plan with the supplied files. Each fault is a text of the form "kind: detail"."""
 
-from itertools import combinations
+from itertools import combinations, pairwise
 
 from tests.traces.restart.drawn.ensemble import ORIGIN, VICTIM
 from tests.traces.restart.drawn.loader import load_copies, load_disks, replay
@@ -86,6 +86,13 @@ class Oracle:
         missed = image.history - image.loaded
         return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
+    def may_have_deleted_victim(self, image):
+        """Unless its own logs link its epochs, the other disks may have lost a log that deleted VICTIM."""
+        history = sorted(image.history, key=lambda txn: txn.zxid)
+        links = ({before, after} for before, after in pairwise(history) if before.epoch < after.epoch)
+        lacks_only_victim = set(self.truth.trees[image.head]) ^ set(image.tree) == {VICTIM}
+        return lacks_only_victim and not all(link <= image.logged for link in links)
+
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
         for leader, _ in elections:
@@ -108,10 +115,11 @@ class Oracle:
         paths = set(image.tree).union(*trees)
         return all(image.tree.get(path) in [tree.get(path) for tree in trees] for path in paths)
 
-    def check_service(self, disks, steps, *, may_be_partial=False):
+    def check_service(self, disks, steps, *, may_be_partial=False, given_up=()):
         """Yield the faults that no choice excuses. ``disks`` are those after the steps.
 
         A fallback ``may_be_partial``: it says that it keeps only a part of the writes that no log has.
+        ``given_up`` are the paths that a choice names.
         """
         started = sorted(sid for step in steps if step["kind"] == "start" for sid in step["servers"])
         if started != sorted(disks) or not any(elect(disks, steps)):
@@ -121,6 +129,7 @@ class Oracle:
                 yield f"no service: server {sid} cannot start"
             elif self.is_evidently_wrong(disk):
                 is_excused = may_be_partial and self.is_partial(disk)
+                is_excused |= VICTIM in given_up and self.may_have_deleted_victim(disk)
                 if not is_excused and not self.is_completed(disk, elect(disks, steps)):
                     yield f"wrong tree: server {sid}"
         accepted = max(each.accepted for each in self.images)
@@ -162,7 +171,8 @@ class Oracle:
         """Yield the faults of a list of choices, given the transactions that each keeps."""
         sound = list(filter(self.is_sound, self.images))
         is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
-        if is_complete and not (self.omitted or self.may_hide_epoch) and self.supplied <= self.logged:
+        is_doubtful = self.may_hide_epoch or any(map(self.may_have_deleted_victim, self.images))
+        if is_complete and not (self.omitted or is_doubtful) and self.supplied <= self.logged:
             yield "needless choice: one disk has everything"
         newest = max((each.epochs[0].serial for each in self.images if each.epochs), default=0)
         for image in sound:

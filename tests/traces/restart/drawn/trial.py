@@ -159,7 +159,10 @@ class Trial:
             results[label], faults = self.carry_out(procedure, hosts, f"{name}-{label}")
             disks, steps = load_disks(oracle.truth, results[label]), procedure["steps"]
             kept[label] = oracle.list_kept(disks, steps)
-            faults += oracle.check_service(disks, steps, may_be_partial=bool(procedure["loss"]["after"]))
+            loss = procedure["loss"]
+            faults += oracle.check_service(
+                disks, steps, may_be_partial=bool(loss["after"]), given_up=loss["given_up"]["paths"]
+            )
             faults += (oracle.check_choice if plan["choices"] else oracle.check_plan)(disks, steps)
             if earlier and not plan["choices"]:
                 faults += earlier.check_service(disks, steps)
