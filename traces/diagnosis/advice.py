@@ -82,7 +82,7 @@ class RecoveryFacts:
     has_lost_disk: bool = False  # and its server has not caught up since
     is_serving: bool = False
     removed: frozenset[int] = frozenset()  # from the configuration
-    with_other_list: frozenset[int] = frozenset()  # than that of the user's zoo.cfg
+    with_other_list: frozenset[int] = frozenset()  # than the ensemble's
     repair: Advice | None = None
     reset: Reset | None = None
     plan: RecoveryPlan | None = None  # possibly withheld

@@ -41,7 +41,7 @@ def check_loaded_lists(recording: OpenRecording, starting: Collection[int]) -> I
 
     The search can still show what a start with the right lists would lose.
     """
-    if sids := list_with_other_config(recording, starting):
+    if recording.is_config_given and (sids := list_with_other_config(recording, starting)):
         yield Doubt(DoubtKind.OTHER_SERVER_LIST, sids)
         return
     configs = list_loaded_configs(recording)
@@ -56,14 +56,19 @@ def check_loaded_lists(recording: OpenRecording, starting: Collection[int]) -> I
 
 
 def list_with_other_config(recording: OpenRecording, starting: Collection[int]) -> tuple[int, ...]:
-    """Return the servers that would start alone, or with other members or addresses than the user's zoo.cfg has."""
-    if not recording.is_config_given or (given := recording.ensemble) is None:
+    """Return the servers that would start with other members than the ensemble has.
+
+    If the user has given its zoo.cfg, these include the servers that would start alone, or with other addresses.
+    """
+    if (ensemble := recording.ensemble) is None:
         return ()
     readers = _find_readers(recording, starting)
     configs = [each for each in list_loaded_configs(recording) if readers[each.files[-1]]]
-    moved = (each for each in configs if _find_other_address(each, given) is not None)
-    others = (each.files[-1] for each in (*_select_other_members(recording, configs, given), *moved))
-    return tuple(sorted({sid for name in (*others, *_list_standalone(recording)) for sid in readers[name]}))
+    names = [each.files[-1] for each in _select_other_members(recording, configs, ensemble)]
+    if recording.is_config_given:
+        names += (each.files[-1] for each in configs if _find_other_address(each, ensemble) is not None)
+        names += _list_standalone(recording)
+    return tuple(sorted({sid for name in names for sid in readers[name]}))
 
 
 def list_without_config(recording: OpenRecording, sids: Collection[int]) -> tuple[int, ...]:

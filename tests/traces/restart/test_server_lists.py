@@ -156,6 +156,7 @@ def test_a_recording_without_disks_gets_no_advice_to_start_with_another_list(tmp
     assert validate(folder, config=given).advice.kind.name == "START_PEER"
     (folder / "s3/zoo.cfg").write_text(FIVE)
     assert validate(folder, config=given).advice.kind.name == "KEEP_STOPPED"
+    assert validate(folder).advice.kind.name == "KEEP_STOPPED"
 
 
 def test_the_given_file_hides_no_oracle(folder, given):
