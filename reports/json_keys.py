@@ -278,7 +278,7 @@ PLAN_STEP: Keys = (
     *("kind", "servers", "source", "znode_count", "min_znode_count"),
     JsonKey("given_up_folders", ("server", "path", "is_copy")),
 )
-PLAN_WRITES: Keys = ("count", "is_count_exact", "first_time", "last_time", "paths")
+PLAN_WRITES: Keys = ("count", "is_count_exact", "first_time", "last_time", "paths", "other_paths")
 PLAN_CHOICE: Keys = (
     "name",
     "source",

@@ -122,12 +122,11 @@ def _describe_revival(loss: Loss, *, has_other_choices: bool) -> str:
 
 def _describe_writes(writes: ClientWrites) -> str:
     """Return a phrase such as ``30 client writes to /a, /b, /c and others (TIME to TIME UTC)``."""
-    shown = [*writes.paths[:MAX_SHOWN_PATHS], *(["others"] if writes.paths[MAX_SHOWN_PATHS:] else [])]
-    paths = f" to {join_with_and(shown)}" if shown else ""
+    paths = f" to {_abbreviate(writes.paths)}" if writes.paths else ""
+    states = f"a tree's state of {_abbreviate(writes.other_paths)}" if writes.other_paths else ""
     if writes.first_time is None or writes.last_time is None:
-        subject = (
-            f"a tree's state of {join_with_and(shown)}" if shown else "transactions that may be client writes"
-        )
+        subject = ", and ".join(filter(None, (paths and f"client writes{paths}", states)))
+        subject = subject or "transactions that may be client writes"
         return f"{subject} (no supplied log shows the number or times of the writes)"
     count, period = (
         format_count(writes.count, "client write"),
@@ -135,7 +134,12 @@ def _describe_writes(writes: ClientWrites) -> str:
     )
     if writes.is_count_exact:
         return f"{count}{paths} ({period})"
-    return f"at least {count}{paths} ({period}; purged logs hide the number and times of any others)"
+    logged = f"at least {count}{paths} ({period}; purged logs hide the number and times of any others)"
+    return f"{logged}, and {states}" if states else logged
+
+
+def _abbreviate(paths: Sequence[str]) -> str:
+    return join_with_and([*paths[:MAX_SHOWN_PATHS], *(["others"] if paths[MAX_SHOWN_PATHS:] else [])])
 
 
 def _format_period(first: int, last: int) -> str:

@@ -101,6 +101,7 @@ def describe_writes(*paths, **changes):
         "first_time": 1,
         "last_time": 2,
         "paths": paths,
+        "other_paths": (),
     } | changes
 
 

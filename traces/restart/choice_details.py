@@ -45,12 +45,12 @@ class ChoiceDescriber:
         if kept in self._copies and all(each in self._copies for each in self._choices):
             newest = max(self._ensemble.repaired.values(), key=lambda disk: disk.covered_or_logged_zxid)
             brought_back.update(self._comparer.find_own_writes(kept, newest))
-        rivals = () if given_up.paths else self._ensemble.list_rivals(kept)
-        extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.paths.keys()
+        rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
+        extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()
         loss = replace(
             choice.loss,
-            paths=self._redact(given_up.paths),
-            path_count=len(given_up.paths),
+            paths=self._redact(given_up.all_paths),
+            path_count=len(given_up.all_paths),
             extra_paths=self._redact(sorted(extra)),
             given_up=self._summarize(given_up),
             brought_back=self._summarize(brought_back),
@@ -75,7 +75,8 @@ class ChoiceDescriber:
         """Return whether an ensemble has gone on, or would go on, with ``other`` instead of the writes of ``kept``."""
         if other is kept:
             return False
-        has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)
+        are_epochs_comparable = other not in self._copies or self._comparer.are_related(other, kept)
+        has_later_epoch = are_epochs_comparable and other.current_epoch > kept.current_epoch
         return (
             has_later_epoch
             or (kept in self._copies and other not in self._copies)
@@ -128,6 +129,7 @@ class ChoiceDescriber:
             min(times, default=None),
             max(times, default=None),
             self._redact(writes.paths),
+            self._redact(path for path in writes.other_paths if path not in writes.paths),
         )
 
     def _redact(self, paths: Iterable[str]) -> tuple[str, ...]:

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
@@ -18,7 +17,7 @@ from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.restart.ranges import Ranges, Span
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.transactions import DecodedTxn
@@ -36,11 +35,17 @@ class OwnWrites:
     logged: set[tuple[int, int]] = field(default_factory=set)  # (time, zxid); a zxid may be used twice
     is_complete: bool = True
     paths: dict[str, None] = field(default_factory=dict)
+    other_paths: dict[str, None] = field(default_factory=dict)  # see `ClientWrites`
+
+    @property
+    def all_paths(self) -> dict[str, None]:
+        return self.paths | self.other_paths
 
     def update(self, other: OwnWrites) -> None:
         self.logged |= other.logged
         self.is_complete &= other.is_complete
         self.paths |= other.paths
+        self.other_paths |= other.other_paths
 
 
 class OwnPart(NamedTuple):
@@ -131,25 +136,37 @@ class HistoryComparer:
         writes = OwnWrites(is_complete=part.is_logged)
         if not (part.spans or are_rivals):
             return writes
-        changed: dict[str, None] = {}
-        for txn in part.read():
-            if get_type_name(txn.type) not in EXPIRIES and (
-                paths := [*list_changed_paths(txn.effective_operations)]
-            ):
-                writes.logged.add((txn.time, txn.zxid))
-                changed |= dict.fromkeys(paths)
         own, others = holder.read_stats(), other.read_stats()
+        changed: dict[str, None] = {}
+        is_applied = self._select_applied(holder, own)
+        for txn in part.read():
+            is_request = get_type_name(txn.type) not in EXPIRIES
+            if is_request and (paths := [*list_changed_paths(txn.effective_operations)]):
+                if is_applied(txn.zxid):
+                    writes.logged.add((txn.time, txn.zxid))
+                    changed |= dict.fromkeys(paths)
+                else:
+                    writes.is_complete = False
         unlogged = [path for path, stat in sorted(own.items()) if stat.mzxid in part and path not in changed]
-        if are_rivals:
-            missed = self._list_missed_znodes(holder, other, own, others)
-            unlogged += (path for path in missed if path not in changed)
-        # A write leaves no difference if the same history has undone it.
-        differing = (
-            path for path in (*changed, *unlogged) if _identify(own, path) != _identify(others, path)
-        )
-        writes.paths = dict.fromkeys(differing)
-        writes.is_complete &= not (unlogged or (writes.logged and self._may_hide_fork(holder, other)))
+        missed = self._list_missed_znodes(holder, other, own, others) if are_rivals else ()
+        unexplained = [path for path in missed if path not in changed]
+
+        def select_differing(paths: Iterable[str]) -> dict[str, None]:
+            # A write leaves no difference if the same history has undone it.
+            return dict.fromkeys(path for path in paths if _identify(own, path) != _identify(others, path))
+
+        writes.paths = select_differing((*changed, *unlogged))
+        writes.other_paths = select_differing(unexplained)
+        may_miss_writes = unlogged or unexplained or (writes.logged and self._may_hide_fork(holder, other))
+        writes.is_complete &= not may_miss_writes
         return writes
+
+    def _select_applied(self, disk: Disk, stats: Mapping[str, StatPersisted]) -> Callable[[int], bool]:
+        """Return a test of whether a record is known to be in a disk's history, and not superseded by a SNAP."""
+        ranges = Ranges(self.list_relatives(disk))
+        written = (zxid for stat in stats.values() for zxid in (stat.czxid, stat.mzxid, stat.pzxid))
+        ends = {get_epoch(zxid): zxid for zxid in sorted(written)}
+        return lambda zxid: not ranges.is_assumed(disk, zxid) or zxid <= ends.get(get_epoch(zxid), 0)
 
     def _list_missed_znodes(
         self, holder: Disk, other: Disk, own: Mapping[str, StatPersisted], others: Mapping[str, StatPersisted]
@@ -166,11 +183,7 @@ class HistoryComparer:
         def may_have_unlogged_change(path: str) -> bool:
             if path in others:
                 return others[path].mzxid > own[path].mzxid
-            if own[path].ephemeral_owner:  # a closeSession may not list its znodes
-                return bool(later.spans)
-            while path != "/" and path not in others:
-                path = get_parent_path(path)
-            return not later.is_logged and path in others and others[path].pzxid in later
+            return bool(own[path].ephemeral_owner and later.spans)  # a closeSession may not list its znodes
 
         for path in different:
             if path not in changed and (path in certain or not may_have_unlogged_change(path)):

@@ -112,6 +112,8 @@ class ClientWrites:
     last_time: int | None = None
     paths: tuple[str, ...] = ()
     """The first znodes in which the two trees differ because of these writes."""
+    other_paths: tuple[str, ...] = ()
+    """The first znodes in which they also differ, although no supplied file shows why."""
 
     def __bool__(self) -> bool:
         """Return whether there may be any."""

@@ -20,7 +20,7 @@ def read_times(folder: Path) -> dict[str, int]:
 
 
 def select_markers(writes: Mapping) -> set[str]:
-    return set(filter(MARKER.fullmatch, writes["paths"]))
+    return set(filter(MARKER.fullmatch, [*writes["paths"], *writes["other_paths"]]))
 
 
 def find_false_lines(

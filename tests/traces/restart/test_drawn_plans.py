@@ -15,14 +15,35 @@ from tests.traces.restart.drawn.trial import Trial
 from tests.traces.restart.drawn.writer import BACKUP, Writer
 
 TAIL = Txn(1, 0x100000002)
-NO_WRITES = {"count": 0, "is_count_exact": True, "first_time": None, "last_time": None, "paths": []}
+NO_WRITES = {"count": 0, "is_count_exact": True, "first_time": None, "last_time": None}
+NO_WRITES |= {"paths": [], "other_paths": []}
 # Seeds that have found faults.
 WITH_FEATURES = (50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138, 51106, 51132, 51146)
 WITH_FEATURES += (60028, 60034, 60083, 60105, 60115, 60341, 61021, 61032, 61132, 61137, 61314)
 WITH_FEATURES += (61418, 61430, 61459, 70156, 70207, 70309, 70315, 80182, 90154, 90191, 102065)
 WITH_FEATURES += (100212, 100218, 110270, 110414, 110516, 110573, 110147, 110672, 140055, 160285)
 WITHOUT_FEATURES = (149, 184, 218, 221, 411, 10052, 10272, 20220, 20229, 20314, 20348, 30113)
-WITH_INCIDENTS = (20, 26, 28, 33, 35, 37, 67, 96, 101, 128, 139, 141, 160, 164, 182)
+WITH_INCIDENTS = (
+    20,
+    26,
+    28,
+    33,
+    35,
+    37,
+    67,
+    96,
+    101,
+    128,
+    139,
+    141,
+    160,
+    164,
+    182,
+    200048,
+    200052,
+    200069,
+    200086,
+)
 # CI omits these.
 LONG = (0, 1, 3, 4, 5, 6, 8, 9, 10, 11, 13, 28, 33, 37, 67, 139, 141, 149, 164, 184, 221, 411, 10272, 30113)
 LONG += (50040, 50048, 50090, 50117, 50119, 51132, 60028, 60034, 60083, 61021, 61132)
@@ -137,6 +158,7 @@ def test_oracle_rejects_a_pass_if_a_plain_start_loses_chosen_writes(truth, tmp_p
         (["loss", "given_up", "count"], 2, {"false given_up count"}),
         (["loss", "given_up", "first_time"], 0, {"false given_up times"}),
         (["loss", "given_up", "paths"], ["/victim"], {"false given_up path"}),
+        (["loss", "given_up", "other_paths"], ["/victim"], {"false given_up path"}),
         (["loss", "brought_back", "count"], 1, {"false brought_back count"}),
     ],
 )

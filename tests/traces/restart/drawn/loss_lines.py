@@ -32,7 +32,7 @@ class LossLines:
         if not self.loss["is_other_history"]:
             yield from report("unnamed loss", exclude(lost, self.loss["ranges"]))
         # A history also has the transactions of a lost log, which nobody has supplied.
-        possible = unite(each.history for each in self.oracle.images) - self.kept
+        possible = unite(each.history for each in self.oracle.images) - self.leader.loaded
         yield from self.check_writes("given_up", lost, possible)
 
     def check_brought_back(self):
@@ -71,10 +71,8 @@ class LossLines:
         written = {paths[txn] for txn in possible}
         if not all(map(self.oracle.is_sound, (each for each in self.oracle.images if each.last))):
             written.add(VICTIM)  # a wrong tree lacks its creation
-        for path in line["paths"]:
-            # Without a logged write, the line claims only that some tree has another state of the znode.
-            claims_write = line["count"] or line["is_count_exact"]
-            if (claims_write and path not in written) or not self.differs(path):
+        for path in (*line["paths"], *line["other_paths"]):
+            if (path in line["paths"] and path not in written) or not self.differs(path):
                 yield f"false {key} path: {path}"
 
     def differs(self, path):

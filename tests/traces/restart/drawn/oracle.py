@@ -43,7 +43,6 @@ class Oracle:
         self.logged = unite(each.logged for each in images)
         # A damaged epoch file may hide a later epoch, whose history is then unknown.
         self.may_hide_epoch = any(each.has_damaged_epoch for each in images)
-        self.omitted = unite(map(self.list_omitted, images))
         # An epoch that no quorum has joined discards nothing, but only a later epoch can show that.
         self.discarded = unite(
             self.list_omitted(each)
@@ -172,7 +171,15 @@ class Oracle:
         sound = list(filter(self.is_sound, self.images))
         is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
         is_doubtful = self.may_hide_epoch or any(map(self.may_have_deleted_victim, self.images))
-        if is_complete and not (self.omitted or is_doubtful) and self.supplied <= self.logged:
+        # If two epochs have one number, the files do not show whether it was the one that omits a transaction.
+        epochs = [epoch for each in self.images for epoch in each.epochs]
+        may_omit = any(
+            self.truth.omits(epoch, txn)
+            for epoch in epochs
+            for txn in self.supplied
+            if txn.epoch < epoch.number
+        )
+        if is_complete and not (may_omit or is_doubtful) and self.supplied <= self.logged:
             yield "needless choice: one disk has everything"
         newest = max((each.epochs[0].serial for each in self.images if each.epochs), default=0)
         for image in sound:

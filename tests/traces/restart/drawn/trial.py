@@ -161,7 +161,7 @@ class Trial:
             kept[label] = oracle.list_kept(disks, steps)
             loss = procedure["loss"]
             faults += oracle.check_service(
-                disks, steps, may_be_partial=bool(loss["after"]), given_up=loss["given_up"]["paths"]
+                disks, steps, may_be_partial=bool(loss["after"]), given_up=loss["paths"]
             )
             faults += (oracle.check_choice if plan["choices"] else oracle.check_plan)(disks, steps)
             if earlier and not plan["choices"]:
