@@ -13,6 +13,7 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
+from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import Link
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_refuted_links, list_written_zxids
@@ -54,13 +55,22 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
     own = disk.repaired or disk
     for before, after in _list_epoch_changes(own) if own.is_sound else ():
-        if _is_gap(_EpochChange(own, before, after, others)):
+        related = [each for each in others if not _has_other_record(each, own, after)]
+        if _is_gap(_EpochChange(own, before, after, related)):
             reason = f"version-2: a log or a snapshot before {after:#x} is missing"
             recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
             kind = disk.kind if disk.repaired else DiskKind.INCOMPLETE
             links = [link for link in disk.links if link.after != after]
             return replace(disk, kind=kind, links=links, reason=reason, recovery=recovery, repaired=None)
     return disk
+
+
+def _has_other_record(one: Disk, other: Disk, zxid: int) -> bool:
+    """Return whether two logs have different transactions with this zxid, as they do if its epoch was used twice."""
+    with suppress(UnreadableError):
+        are_logged = one is not other and all(clip_runs(disk.runs, zxid, zxid) for disk in (one, other))
+        return are_logged and find_different_record(zxid, zxid, one.runs, other.runs) is not None
+    return False
 
 
 def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:

@@ -32,6 +32,7 @@ class ChoiceDescriber:
     ) -> None:
         self._ensemble, self._choices, self._comparer = ensemble, choices, comparer
         self._copies = [source for source, choice in choices.items() if choice.folder]
+        self._all_copies = [*self._copies, *ensemble.copies.folders]
 
     def describe_all(self) -> dict[Disk, Procedure]:
         return {source: self._describe(source, choice) for source, choice in self._choices.items()}
@@ -73,7 +74,10 @@ class ChoiceDescriber:
 
     def _does_without(self, other: Disk, kept: Disk) -> bool:
         """Return whether an ensemble has gone on, or would go on, with ``other`` instead of the writes of ``kept``."""
-        if other is kept:
+        later = [each for each in self._ensemble.at_stake if each.current_epoch > kept.current_epoch]
+        # After a restore, an epoch with a higher number may have ended before these writes.
+        is_newest = later and all(self._comparer.served_after(kept, each, self._all_copies) for each in later)
+        if other is kept or (is_newest and kept not in self._copies):
             return False
         are_epochs_comparable = other not in self._copies or self._comparer.are_related(other, kept)
         has_later_epoch = are_epochs_comparable and other.current_epoch > kept.current_epoch
@@ -91,8 +95,9 @@ class ChoiceDescriber:
         # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
         joined = (each for each in self._ensemble.at_stake if each.current_epoch > kept.current_epoch)
         others = [each for each in (*self._holders, *joined) if not has_same_transactions(each)]
-        copies = [*self._copies, *self._ensemble.copies.folders]
-        return bool(others) and all(self._comparer.served_after(kept, each, copies) for each in others)
+        return bool(others) and all(
+            self._comparer.served_after(kept, each, self._all_copies) for each in others
+        )
 
     def _list_folders(self, kept: Disk, choice: Procedure) -> Iterator[GivenUpFolder]:
         """Yield the disks that the steps set aside, and the copies, if they have data that ``kept`` lacks."""

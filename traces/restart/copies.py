@@ -91,6 +91,11 @@ class Copies:
             others = [copy for copy in self.folders if not copy.last_zxid]
         return max(each.current_epoch for each in (disk, *others) if each.server == disk.server)
 
+    def outlasts_disks(self, disk: Disk) -> bool:
+        """Return whether this is a copy with data from a later epoch than all disks, which have thus been replaced."""
+        is_later = all(self.find_joined_epoch(each) < disk.current_epoch for each in self._disks)
+        return disk in self.folders and bool(disk.last_zxid) and is_later
+
     def list_loggers(self, zxid: int) -> set[int]:
         """Return the servers that have logged a transaction, according to their copies."""
         return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
@@ -101,7 +106,8 @@ class Copies:
         if is_empty or any((disk.repaired or disk).is_sound for disk in holders):
             if copy.snapshot_end > self._newest:
                 self.unlogged.append(copy)
-            if copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks):
+            is_from_last_epoch = copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
+            if is_from_last_epoch or self.outlasts_disks(copy):
                 self.needed.append(copy)
         else:
             self.needed.append(copy)
@@ -134,7 +140,8 @@ def _is_contradicted(disk: Disk, copy: Disk) -> bool:
     # Zxids repeat after a reset or a restore. Without a common record, only the trees show that.
     if find_fork(disk, copy) is not None:
         return True
-    if not (copy.is_sound and (disk.repaired or disk).is_sound):
+    if copy.recovery.reason or not (disk.repaired or disk).is_sound:
         return False
-    is_other_life = has_other_history(copy, disk) and not have_same_beginning(copy, disk)
+    # A copy that has lost znodes can still have writes that the disk lacks.
+    is_other_life = copy.is_sound and has_other_history(copy, disk) and not have_same_beginning(copy, disk)
     return is_other_life or bool(list_missed_writes(copy, disk))

@@ -81,7 +81,7 @@ class Fates:
         witnesses = [
             disk
             for disk in self._at_stake
-            if disk.is_whole
+            if (disk.is_whole or ensemble.copies.outlasts_disks(disk))
             and disk not in holders
             and (disk.current_epoch > epoch or get_epoch(disk.covered_or_logged_zxid) > get_epoch(span.last))
         ]
