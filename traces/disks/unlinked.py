@@ -59,6 +59,7 @@ def _list_missed(older: Disk, newer: Disk) -> Iterator[str]:
         for path, stat in new.items()
         if (parent := get_parent_path(path)) in kept and stat.czxid > max(last, old[parent].pzxid)
     )
+    parents_of_gone = {get_parent_path(path) for path in old.keys() - kept if not old[path].ephemeral_owner}
     for path, stat in old.items():
         if stat.mzxid > end:
             continue  # it entered a fuzzy snapshot
@@ -68,7 +69,10 @@ def _list_missed(older: Disk, newer: Disk) -> Iterator[str]:
             # No field has the zxid of a setACL, so the newer disk must be past all that entered the older snapshot.
             lacks_acl = wrap_int32(later.aversion - stat.aversion) < 0 and older.snapshot_end <= last <= end
             is_behind = later.mzxid <= stat.mzxid or wrap_int32(later.version - stat.version) <= 0
-            if lacks_acl or (is_changed and is_behind):
+            # Children that were created and deleted again leave only the cversion.
+            creates = wrap_int32(later.cversion - stat.cversion)
+            lacks_create = creates < added[path] and stat.pzxid <= last <= end and path not in parents_of_gone
+            if lacks_acl or lacks_create or (is_changed and is_behind):
                 yield path
         # Before ZOOKEEPER-3145, the end of a session may leave no pzxid. A cversion counts only the creates.
         elif (parent := get_parent_path(path)) in kept and not stat.ephemeral_owner:

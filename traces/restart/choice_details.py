@@ -79,8 +79,7 @@ class ChoiceDescriber:
         is_newest = later and all(self._comparer.served_after(kept, each, self._all_copies) for each in later)
         if other is kept or (is_newest and kept not in self._copies):
             return False
-        are_epochs_comparable = other not in self._copies or self._comparer.are_related(other, kept)
-        has_later_epoch = are_epochs_comparable and other.current_epoch > kept.current_epoch
+        has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)
         return (
             has_later_epoch
             or (kept in self._copies and other not in self._copies)

@@ -14,7 +14,7 @@ from zabcheck.traces.disks.forks import find_fork, share_record
 from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
-from zabcheck.traces.readers.disks.log_index import LogSegment
+from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.results.restart import DiskKind
 
@@ -169,6 +169,8 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
     )
     if any(find_fork(combined, each) is not None for each in (combined, holder, *givers)):
         return False
+    if _fails_digest_at_joint(combined, [holder, *others]):
+        return False
     # If epoch numbers were used again, the snapshot may have writes that a digest shows this epoch to omit.
     relatives = (each for each in (holder, *others) if share_record(combined, each))
     verified = [
@@ -180,6 +182,19 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
     ]
     written = list_written_zxids(combined.build_tree()) if verified else []
     return not any(has_zxid_between(written, link.before, link.after) for link in verified)
+
+
+def _fails_digest_at_joint(combined: Disk, disks: Sequence[Disk]) -> bool:
+    """Return whether the digests begin to differ within an epoch, where no single disk has the files on both sides."""
+    zxid = combined.mismatch.zxid if combined.mismatch else 0
+    if get_counter(zxid) <= 1 or not clip_runs(combined.runs, zxid, zxid):
+        return False
+
+    def has_predecessor(disk: Disk) -> bool:
+        has_snapshot = combined.snapshot in disk.files and combined.snapshot_end >= zxid - 1
+        return has_snapshot or bool(clip_runs(disk.runs, zxid - 1, zxid - 1))
+
+    return not any(clip_runs(disk.runs, zxid, zxid) and has_predecessor(disk) for disk in disks)
 
 
 def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:

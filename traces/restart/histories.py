@@ -178,7 +178,8 @@ class HistoryComparer:
             return
         later = self._find_own_part(other, holder)
         changed = {path for txn in later.read() for path in list_changed_paths(txn.effective_operations)}
-        certain = {*list_missed_writes(holder, other)} if self.includes(other, holder) else set()
+        is_older = holder.covered_or_logged_zxid <= other.covered_or_logged_zxid
+        certain = {*list_missed_writes(holder, other)} if is_older else set()
 
         def may_have_unlogged_change(path: str) -> bool:
             if path in others:
@@ -186,7 +187,7 @@ class HistoryComparer:
             return bool(own[path].ephemeral_owner and later.spans)  # a closeSession may not list its znodes
 
         for path in different:
-            if path not in changed and (path in certain or not may_have_unlogged_change(path)):
+            if path in certain or not (path in changed or may_have_unlogged_change(path)):
                 yield path
 
     def served_after(self, one: Disk, other: Disk, copies: Sequence[Disk]) -> bool:

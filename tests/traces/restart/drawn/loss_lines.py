@@ -37,7 +37,10 @@ class LossLines:
 
     def check_brought_back(self):
         oracle = self.oracle
-        later = (each for each in oracle.images if each.epoch > self.leader.epoch)
+        # The epochs of another life do not compare.
+        later = (
+            each for each in oracle.images if each.epoch > self.leader.epoch and each.history & self.kept
+        )
         certain = unite(map(oracle.list_omitted, later)) & oracle.discarded & self.kept
         possible = unite(self.list_seemingly_omitted(each) for each in oracle.images)
         if oracle.may_hide_epoch:
@@ -94,7 +97,7 @@ class LossLines:
             elif (
                 copy.history <= self.kept
                 and not self.list_seemingly_omitted(copy)
-                and self.oracle.is_sound(copy)
+                and all(map(self.oracle.is_sound, (copy, self.leader)))
                 and (copy.logged or recording / name.parts[0] / "backup/version-2" not in named)  # its logs
             ):
                 yield f"false ignored_copies: {name} is kept"
