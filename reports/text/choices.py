@@ -127,14 +127,14 @@ def _describe_writes(writes: ClientWrites) -> str:
     if writes.first_time is None or writes.last_time is None:
         subject = ", and ".join(filter(None, (paths and f"client writes{paths}", states)))
         subject = subject or "transactions that may be client writes"
-        return f"{subject} (no supplied log shows the number or times of the writes)"
+        return f"{subject} (the logs do not show which writes differ, or when)"
     count, period = (
         format_count(writes.count, "client write"),
         _format_period(writes.first_time, writes.last_time),
     )
     if writes.is_count_exact:
         return f"{count}{paths} ({period})"
-    logged = f"at least {count}{paths} ({period}; purged logs hide the number and times of any others)"
+    logged = f"at least {count}{paths} ({period}; missing logs may hide others)"
     return f"{logged}, and {states}" if states else logged
 
 

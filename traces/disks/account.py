@@ -20,6 +20,7 @@ from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import find_release, predict_next_start
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import Link, find_links
+from zabcheck.traces.disks.wrong_replicas import list_written_zxids
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
@@ -158,6 +159,13 @@ class Disk:
 
     def read_stats(self) -> dict[str, StatPersisted]:
         return {path: unpack_node(node).stat for path, node in self.build_tree().items()}
+
+    @cached_property
+    def last_writes(self) -> Mapping[int, int]:
+        """By epoch, the last transaction that the Stats of the tree show."""
+        with suppress(UnreadableError):
+            return {get_epoch(zxid): zxid for zxid in list_written_zxids(self.build_tree())}
+        return {}
 
     @cached_property
     def digests(self) -> DigestChecks:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.model.quorums import Majority
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
 from zabcheck.model.zookeeper.state.storage import Files
@@ -19,9 +20,10 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 
@@ -41,6 +43,10 @@ class Abstraction:
         # With another zoo.cfg, the recorded lists still decide what was committed.
         recorded = list_loaded_configs(recording) if recording.is_config_given else ()
         self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
+        voters = self._members.quorums.voters
+        former_voters = voters.difference(_list_last_observers(ensemble.reader.histories))
+        if former_voters and former_voters != voters:
+            self.former_quorums.add(Majority(former_voters))
         originals = [disk for disk in copies if disk.kind is not DiskKind.COPIED]
         self.range_by_txn = {
             span.txn: self._describe_range(span, holders)
@@ -60,7 +66,9 @@ class Abstraction:
             Hex(span.last),
             span.length,
             holders=tuple(sorted({disk.server for disk in holders})),
-            may_be_committed=any(
+            # Dropping what the later epoch may well have is no known harm. It needs a choice instead.
+            may_be_committed=not self._ranges.is_unconfirmed(span.last)
+            and any(
                 may_be_committed(
                     span,
                     holders,
@@ -98,9 +106,11 @@ class Abstraction:
     def may_hide_records(self) -> bool:
         runs = [run for disk in self._found.values() for run in disk.runs]
         unheld = (span for span in self._ranges.spans if span.txn not in self.range_by_txn)
-        return any(run.first <= span.last <= run.last for span in unheld for run in runs) or bool(
-            self.find_unlinked()
-        )
+        has_unheld = any(run.first <= span.last <= run.last for span in unheld for run in runs)
+        # After a restore, the disks may have used the zxids of such a copy again.
+        ends = (copy.last_zxid for copy in self._ensemble.copies.folders if copy.runs)
+        has_unlinked_copy = not all(any(run.first <= end <= run.last for run in runs) for end in ends)
+        return has_unheld or has_unlinked_copy or bool(self.find_unlinked())
 
     def find_unlinked(self) -> set[int]:
         """Return the servers whose last transaction another snapshot is only assumed to have."""
@@ -139,6 +149,14 @@ class Abstraction:
                 txn for txn, each in self.range_by_txn.items() if each.may_be_committed
             ),
         }
+
+
+def _list_last_observers(histories: Mapping[int, ServerHistory]) -> Iterator[int]:
+    """Yield the servers whose logs end with an observer's role, whatever their zoo.cfg says now."""
+    for sid, history in histories.items():
+        roles = [each.role for each in history.periods if each.role not in (None, "looking")]
+        if roles[-1:] == ["observing"]:
+            yield sid
 
 
 def _choose_window(disks: Iterable[Disk]) -> int:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
@@ -91,17 +92,18 @@ class HistoryComparer:
         related = (each for each in supplied if each is not disk and self.are_related(disk, each))
         return [disk, *(each for each in related if not self._may_hide_fork(disk, each))]
 
-    def _compute_spans(self, disk: Disk) -> list[Span]:
-        """Return the history of a disk. Only its relatives can show where its epochs end."""
-        ranges = Ranges(self.list_relatives(disk))
+    def _compute_spans(self, disk: Disk, *others: Disk) -> list[Span]:
+        """Return the history of a disk. Only its relatives and ``others`` can show where its epochs end."""
+        ranges = Ranges([*dict.fromkeys((*self.list_relatives(disk), *others))])
         held = {*ranges.list_history(disk)}
         return [span for span in ranges.spans if span.txn in held]
 
     def _find_own_part(self, holder: Disk, other: Disk) -> OwnPart:
         fork, is_logged = self._locate_fork(holder, other)
+        witnesses = [holder] if self.are_related(holder, other) else []
         common = [
             (span.first, span.last if fork is None else min(span.last, fork - 1))
-            for span in self._list_spans(other)
+            for span in self._list_spans(other, *witnesses)
         ]
         spans, segments = [], []
         for span in self._list_spans(holder):
@@ -138,18 +140,25 @@ class HistoryComparer:
             return writes
         own, others = holder.read_stats(), other.read_stats()
         changed: dict[str, None] = {}
-        is_applied = self._select_applied(holder, own)
+        is_applied, is_lacking = (
+            self._select_applied(holder),
+            self._select_lacking(holder, other, own, others),
+        )
+        doubtful: dict[str, None] = {}
         for txn in part.read():
             is_request = get_type_name(txn.type) not in EXPIRIES
             if is_request and (paths := [*list_changed_paths(txn.effective_operations)]):
-                if is_applied(txn.zxid):
+                if not is_applied(txn.zxid):
+                    writes.is_complete = False
+                elif is_lacking(txn.zxid):
                     writes.logged.add((txn.time, txn.zxid))
                     changed |= dict.fromkeys(paths)
                 else:
-                    writes.is_complete = False
-        unlogged = [path for path, stat in sorted(own.items()) if stat.mzxid in part and path not in changed]
+                    doubtful |= dict.fromkeys(paths)
+        written = [path for path, stat in sorted(own.items()) if stat.mzxid in part and path not in changed]
+        unlogged = [path for path in written if is_lacking(own[path].mzxid)]
         missed = self._list_missed_znodes(holder, other, own, others) if are_rivals else ()
-        unexplained = [path for path in missed if path not in changed]
+        unexplained = [path for path in (*doubtful, *written, *missed) if path not in changed]
 
         def select_differing(paths: Iterable[str]) -> dict[str, None]:
             # A write leaves no difference if the same history has undone it.
@@ -157,16 +166,31 @@ class HistoryComparer:
 
         writes.paths = select_differing((*changed, *unlogged))
         writes.other_paths = select_differing(unexplained)
-        may_miss_writes = unlogged or unexplained or (writes.logged and self._may_hide_fork(holder, other))
+        may_miss_writes = unexplained or (writes.logged and self._may_hide_fork(holder, other))
         writes.is_complete &= not may_miss_writes
         return writes
 
-    def _select_applied(self, disk: Disk, stats: Mapping[str, StatPersisted]) -> Callable[[int], bool]:
+    def _select_applied(self, disk: Disk) -> Callable[[int], bool]:
         """Return a test of whether a record is known to be in a disk's history, and not superseded by a SNAP."""
         ranges = Ranges(self.list_relatives(disk))
-        written = (zxid for stat in stats.values() for zxid in (stat.czxid, stat.mzxid, stat.pzxid))
-        ends = {get_epoch(zxid): zxid for zxid in sorted(written)}
-        return lambda zxid: not ranges.is_assumed(disk, zxid) or zxid <= ends.get(get_epoch(zxid), 0)
+        return lambda zxid: (
+            not ranges.is_assumed(disk, zxid) or zxid <= disk.last_writes.get(get_epoch(zxid), 0)
+        )
+
+    def _select_lacking(
+        self, holder: Disk, other: Disk, own: Mapping[str, StatPersisted], others: Mapping[str, StatPersisted]
+    ) -> Callable[[int], bool]:
+        """Return a test of whether ``other`` is known to lack a transaction that nothing shows it to have."""
+        ranges, (fork, _) = Ranges(self.list_relatives(other)), self._locate_fork(holder, other)
+        if not ranges.is_assumed(other, holder.covered_or_logged_zxid):
+            return lambda zxid: not ranges.is_assumed(other, zxid) or (fork is not None and zxid >= fork)
+        # A history that lacks one write also lacks the later ones.
+        paths = list_missed_writes(holder, other) if self._have_same_beginning(holder, other) else ()
+        missed = (_find_missed_zxid(path, own, others) for path in paths)
+        # An earlier one is missing only because the tree has lost a znode.
+        later = (zxid for zxid in missed if zxid > other.last_writes.get(get_epoch(zxid), 0))
+        first = min(filter(None, (*later, fork)), default=None)
+        return lambda zxid: first is not None and zxid >= first
 
     def _list_missed_znodes(
         self, holder: Disk, other: Disk, own: Mapping[str, StatPersisted], others: Mapping[str, StatPersisted]
@@ -215,6 +239,18 @@ class HistoryComparer:
 
         signs = (has_later_epoch, has_later_record)
         return any(sign(one, other) for sign in signs) and not any(sign(other, one) for sign in signs)
+
+
+def _find_missed_zxid(
+    path: str, own: Mapping[str, StatPersisted], others: Mapping[str, StatPersisted]
+) -> int:
+    """Return a zxid that the other history lacks, or 0, for a znode of `list_missed_writes`."""
+    stat, parent = own[path], get_parent_path(path)
+    if path in others and others[path].czxid == stat.czxid:
+        lacks_acl = others[path].aversion < stat.aversion  # no field has the zxid of a setACL
+        return 0 if lacks_acl else max(stat.mzxid, stat.pzxid)
+    # Otherwise the parent shows only that the create of some child is missing.
+    return stat.czxid if others[parent].pzxid < stat.czxid else own[parent].pzxid
 
 
 def _subtract(first: int, last: int, ranges: Iterable[tuple[int, int]]) -> Iterator[tuple[int, int]]:

@@ -52,9 +52,11 @@ class Ranges:
         )
         self._linked_epochs = {0, *links} - {*map(get_epoch, later)}
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
+        self._unconfirmed = {disk: self._list_unconfirmed(disk) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
         ends |= {link.before for link in links.values()}
+        ends |= {start for each in self._unconfirmed.values() for start, _ in each}
         self.spans = list(self._merge(sorted(filter(get_counter, ends)), fixed))
 
     def _merge(self, ends: Sequence[int], fixed: set[int]) -> Iterator[Span]:
@@ -80,12 +82,40 @@ class Ranges:
         return [(self._is_in_snapshot(disk, zxid), _is_logged(disk, zxid)) for disk in self._snapshots]
 
     def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
-        """Return whether the snapshot has a transaction. It has all of an epoch whose end no log shows."""
-        return zxid in self._snapshots[disk] or self.is_assumed(disk, zxid)
+        """Return whether the snapshot has a transaction. Where no log shows that, the trees must."""
+        if not self.is_assumed(disk, zxid):
+            return zxid in self._snapshots[disk]
+        return not any(start < zxid <= end for start, end in self._unconfirmed[disk])
+
+    def _list_unconfirmed(self, disk: Disk) -> list[tuple[int, int]]:
+        """Return the ends of other histories that nothing shows a snapshot to have, each as two zxids: (start, end].
+
+        A later epoch may have omitted them. That the tree lacks their znodes proves nothing, since it may have deleted
+        them. A history has another if it shows that one's last write, or a later write of the same epoch.
+        """
+        others = sorted(self._snapshots, key=lambda each: -each.covered_or_logged_zxid)
+        if not any(each.last_zxid and self.is_assumed(disk, each.covered_or_logged_zxid) for each in others):
+            return []
+        first_epoch = min(self._snapshots[disk].last_by_epoch)
+        shown, unconfirmed = dict[int, int](), []
+        for other in {id(each.files): each for each in (*others, disk)}.values():
+            end, write = other.covered_or_logged_zxid, max(other.last_writes.values(), default=0)
+            is_earlier = self.is_assumed(disk, end)
+            if is_earlier and write > shown.get(get_epoch(write), 0):
+                unconfirmed.append((max((each for each in shown.values() if each < write), default=0), end))
+            elif is_earlier or min(self._snapshots[other].last_by_epoch) <= first_epoch:
+                shown |= {epoch: max(zxid, shown.get(epoch, 0)) for epoch, zxid in other.last_writes.items()}
+        return unconfirmed
 
     def is_assumed(self, disk: Disk, zxid: int) -> bool:
         """Return whether no log shows if the snapshot has a transaction."""
         return get_epoch(zxid) < min(self._snapshots[disk].last_by_epoch)
+
+    def is_unconfirmed(self, zxid: int) -> bool:
+        """Return whether some snapshot of a later epoch is taken to lack a transaction only for want of evidence."""
+        return any(
+            self.is_assumed(disk, zxid) and not self._is_in_snapshot(disk, zxid) for disk in self._snapshots
+        )
 
     def may_skip(self, disk: Disk, learner: Disk) -> bool:
         """Return whether a log has the learner's last zxid, and goes on with an epoch whose predecessor is unknown."""

@@ -143,7 +143,7 @@ def test_a_line_says_that_purged_logs_hide_writes(tmp_path):
     assert (given_up.count, given_up.is_count_exact, {*given_up.paths}) == (2, False, {"/new", "/a", "/b"})
     line = dict(list_plan_fields(plan))["Keep 1"]
     assert "at least 2 client writes" in line
-    assert "purged logs hide" in line
+    assert "missing logs may hide" in line
 
 
 @pytest.mark.slow
@@ -158,4 +158,33 @@ def test_a_folder_of_an_earlier_life_is_a_choice_although_no_log_overlaps_it(tmp
     shutil.move(tmp_path / "old/s1/version-2", folder / "s1/version-2.old")
     choices = index_choices(folder)
     assert choices.keys() == {"1", "1:version-2.old"}
-    assert choices["1"].loss.given_up.paths == ("/old", "/old/a")
+    assert choices["1"].loss.paths == ("/old", "/old/a")
+
+
+def write_purged_queue(folder, *, has_tail):
+    """Server 3 has a job from the end of epoch 1. The others have purged the logs from before their last snapshot."""
+    first = create_nodes(leader := Leader(), "/q", "/q/job")
+    write_parts(folder, leader, (0,), (0,), (0, first))
+    leader.start_epoch(first[-1] if has_tail else first[0])
+    later = [leader.commit(leader.delete("/q/job"))] if has_tail else []
+    later += [*create_nodes(leader, "/q/a", "/q/b"), leader.commit(leader.delete("/q/a"))]
+    later += [leader.commit(leader.create("/q/c")), leader.commit(leader.delete("/q/c"))]
+    for home in (folder / "s1", folder / "s2"):
+        (home / "version-2/snapshot.0").unlink()
+        leader.write_snapshot(home, later[-2])
+        leader.write_log(home, later[-2:])
+    return folder
+
+
+@pytest.mark.slow
+def test_a_tail_that_purged_logs_neither_show_nor_refute_is_a_choice_and_no_harm(tmp_path):
+    result = check(write_purged_queue(tmp_path, has_tail=True))
+    assert (result.verdict, result.plan.needs_choice) == ("incomplete", True)
+    given_up = next(each for each in result.plan.choices if each.name != "3").loss.given_up
+    assert (given_up.count, given_up.is_count_exact, given_up.other_paths) == (0, False, ("/q/job",))
+
+
+@pytest.mark.slow
+def test_a_tail_that_purged_logs_hide_is_a_choice_even_if_its_znodes_may_have_been_deleted(tmp_path):
+    plan = check(write_purged_queue(tmp_path, has_tail=False)).plan
+    assert (plan.needs_choice, {each.loss.paths for each in plan.choices}) == (True, {("/q/job",), ("/q/b",)})

@@ -158,7 +158,10 @@ def test_the_trees_show_a_write_that_the_others_lack_if_no_log_links_them(change
     for name in ("kept", "omitted"):
         last = write_unlinked(tmp_path / name, change, is_kept=name == "kept")
     kept, omitted = check(tmp_path / "kept"), check(tmp_path / "omitted")
-    assert (kept.verdict, omitted.verdict) == ("holds", "incomplete")
+    # The later delete has removed all evidence that the others had the create.
+    is_confirmed = change[0] != "create"
+    assert (kept.verdict, omitted.verdict) == ("holds" if is_confirmed else "incomplete", "incomplete")
+    assert [each.loss.is_other_history for each in kept.plan.choices] == ([] if is_confirmed else [False] * 2)
     assert (omitted.plan.choices[0].source, omitted.plan.choices[0].loss.paths) == (1, change[1:2])
     for name in ("kept", "omitted"):
         probe(tmp_path / name, last, s1="leader", s2="follower", s3=None)

@@ -460,3 +460,16 @@ def test_wider_searches(scope, ensembles):
 def test_invalid_options(scope, message, ensembles):
     with pytest.raises(UsageError, match=message):
         check(ensembles / "lagging", **scope)
+
+
+@pytest.mark.slow
+def test_observers_that_were_promoted_by_hand_did_not_vote_on_the_last_commits(tmp_path):
+    servers = [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1), Server(SOME, 1), Server(SOME, 1)]
+    folder = write_ensemble(tmp_path, servers)
+    assert list_harmful(check(folder)) == []
+    for sid in (4, 5):
+        (folder / f"s{sid}/zookeeper.log").write_text(
+            f"2026-01-01 00:00:00,000 [myid:{sid}] - INFO  [QuorumPeer[myid={sid}]:o.a.z.s.q.QuorumPeer@906]"
+            " - OBSERVING\n"
+        )
+    assert list_harmful(check(folder)) == [(1, 4, 5)]
