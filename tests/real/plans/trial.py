@@ -238,6 +238,8 @@ def choose(report: Mapping, check: Sequence[object], job: Job, trial: Trial) -> 
         [line] = (choice for choice in plan["choices"] if choice["name"] == trial.kept)
         trial.choice_count = line["znode_count"]
         plan = request_report(job.target / "keep.txt", *check, "--keep", trial.kept)["plan"]
+        if trial.is_fallback:  # its steps stay in the choices, because they are not confirmed
+            [plan] = (choice for choice in plan["choices"] if choice["name"] == plan["kept"])
     elif trial.is_fallback:
         [plan] = plan["choices"]
         trial.choice_count = plan["znode_count"]
