@@ -56,19 +56,20 @@ def check_loaded_lists(recording: OpenRecording, starting: Collection[int]) -> I
 
 
 def list_with_other_config(recording: OpenRecording, starting: Collection[int]) -> tuple[int, ...]:
-    """Return the servers that would start with other members than the ensemble has.
+    """Return the servers that would start alone, or with other members or addresses than the user's zoo.cfg has.
 
-    If the user has given its zoo.cfg, these include the servers that would start alone, or with other addresses.
+    Without that file, return those with other members than the ensemble, if they can elect a leader of their own.
     """
     if (ensemble := recording.ensemble) is None:
         return ()
     readers = _find_readers(recording, starting)
     configs = [each for each in list_loaded_configs(recording) if readers[each.files[-1]]]
-    names = [each.files[-1] for each in _select_other_members(recording, configs, ensemble)]
-    if recording.is_config_given:
-        names += (each.files[-1] for each in configs if _find_other_address(each, ensemble) is not None)
-        names += _list_standalone(recording)
-    return tuple(sorted({sid for name in names for sid in readers[name]}))
+    others = [*_select_other_members(recording, configs, ensemble)]
+    sids = frozenset(sid for each in others for sid in readers[each.files[-1]])
+    if not recording.is_config_given:
+        return tuple(sorted(sids)) if any(each.quorums.contains_quorum(sids) for each in others) else ()
+    moved = (each.files[-1] for each in configs if _find_other_address(each, ensemble) is not None)
+    return tuple(sorted(sids.union(*(readers[name] for name in (*moved, *_list_standalone(recording))))))
 
 
 def list_without_config(recording: OpenRecording, sids: Collection[int]) -> tuple[int, ...]:

@@ -98,8 +98,10 @@ def test_a_record_that_all_servers_reject_needs_a_larger_buffer_on_every_server(
     # Server 3 has a transaction that the last epoch omits.
     assert run(recording, capsys)["kind"] == "choose_data"
     action = run_validate(recording, capsys, "--keep", "2")[2]["action"]
-    assert "raise -Djute.maxbuffer to one value above 2408048 on every server" in action["text"]
-    assert action["text"].startswith("stop all servers, keep them stopped, and back up")
+    assert action["text"].startswith(
+        "with all servers stopped, raise -Djute.maxbuffer to one value above 2408048 on every server; "
+        "stop all servers, keep them stopped, and back up"
+    )
 
 
 @pytest.mark.parametrize(

@@ -64,6 +64,16 @@ def test_wiped_follower_causes_no_data_loss(tmp_path: Path) -> None:
         log.write_text(
             "".join(line for line in log.read_text().splitlines(keepends=True) if " 04:1" not in line)
         )
+    # The follower's own log still shows that the leader was empty too.
+    assert validate(folder).incident.loss.is_probable
+    log = folder / "s1/zookeeper.log"
+    before, after = log.read_text().split("currentEpoch not found")
+    after = after.replace(
+        "n.leader:3, n.round:0x1, n.peerEpoch:0x0, n.zxid:0x0",
+        "n.leader:3, n.round:0x1, n.peerEpoch:0x1, n.zxid:0x100000001",
+    )
+    after = after.replace("diff from the leader 0x0", "diff from the leader 0x100000001")
+    log.write_text(f"{before}currentEpoch not found{after}")
     incident = validate(folder).incident
     assert incident is not None
     assert [item.server for item in incident.replaced] == [1]

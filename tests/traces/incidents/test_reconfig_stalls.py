@@ -37,6 +37,8 @@ def unpack(name, folder, *changes):
         assert files, change
         for path in files:
             path.unlink()
+            if not any(path.parent.iterdir()):  # an empty version-2 is a wiped disk
+                path.parent.rmdir()
     return root
 
 

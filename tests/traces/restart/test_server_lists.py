@@ -156,6 +156,17 @@ def test_a_recording_without_disks_gets_no_advice_to_start_with_another_list(tmp
     assert validate(folder, config=given).advice.kind.name == "START_PEER"
     (folder / "s3/zoo.cfg").write_text(FIVE)
     assert validate(folder, config=given).advice.kind.name == "KEEP_STOPPED"
+
+
+def test_nor_does_one_in_which_old_lists_can_elect_a_second_leader(tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server()] * 5)
+    write_refused_probes(folder)
+    for home in folder.iterdir():
+        (home / "myid").unlink()
+        (home / "version-2").rmdir()
+    assert validate(folder).advice.kind.name == "START_PEER"
+    for name in ("s1", "s2"):
+        (folder / name / "zoo.cfg").write_text(format_config((1, 2, 3)))
     assert validate(folder).advice.kind.name == "KEEP_STOPPED"
 
 

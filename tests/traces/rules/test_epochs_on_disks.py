@@ -203,6 +203,14 @@ def save_tail(text, folder, *, has_rejoined=False):
     return save_disks(leader, disks, folder), tail
 
 
+def get_status_of_run(outcome):
+    """Return the status apart from the plan, in which the tail of a stopped server is a choice."""
+    if outcome.status is Status.INCONCLUSIVE and not outcome.probably_lost:
+        assert outcome.advice.plan.needs_choice
+        return Status.HEALTHY
+    return outcome.status
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("has_rejoined", [False, True])
 @pytest.mark.parametrize("text", TAILS)
@@ -213,7 +221,7 @@ def test_the_omitted_end_of_a_log_passes_only_if_it_can_have_been_in_flight(
     monkeypatch.setattr(log_tails, "KEPT_RECORDS", 16)
     folder, tail = save_tail(text, tmp_path, has_rejoined=has_rejoined)
     outcome, (status, position) = validate(folder), TAILS[text]
-    assert outcome.status is status
+    assert (outcome.status if has_rejoined else get_status_of_run(outcome)) is status
     assert [each.zxid for each in outcome.findings] == ([] if position is None else [tail[position]])
     if status is Status.INCONCLUSIVE:
         assert "server 3 shows that clients kept writing" in outcome.probably_lost.doubt_reason.describe()
@@ -236,7 +244,7 @@ def test_the_upgrade_of_a_local_session_proves_no_commit(text, upgrading, status
         (folder / "zoo.cfg").write_text(f"{ZOO_CFG}localSessionsUpgradingEnabled={upgrading}\n")
     else:
         (folder / "zoo.cfg").unlink()
-    assert validate(folder).status is status
+    assert get_status_of_run(validate(folder)) is status
 
 
 @pytest.mark.slow
