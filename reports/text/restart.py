@@ -283,7 +283,8 @@ def list_disk_assumptions(result: RestartResult, release: str, *, is_plan: bool 
     # No plan relies on a guess that a transaction was not committed.
     if not is_plan and any(not each.may_be_committed for each in result.unaccepted_drops):
         yield "no disk was restored"
-        yield "no voter was added or removed"
+        yield "no log was deleted"
+        yield "the voters and weights are unchanged"
     yield "no server served during or after collection"
     if result.only_myid:
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"

@@ -5,6 +5,8 @@
 `gaps`                 the disks that skip the end of an epoch
 `unlinked`             the writes that a later tree lacks, if no log links the two
 `audit`                those two, for a validation
+`forks`                the zxids that stand for two transactions
+`autopurge`            the snapshots that the purge at a start deletes
 `next_start`           a server's release, and the result of its next start, from the next five
 `recovery`             ZooKeeper's procedure, on the summaries of the files
 `loader`               its replay on a fuzzy snapshot

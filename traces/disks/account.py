@@ -15,6 +15,7 @@ from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_wi
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import find_snapshot_start, get_epoch, make_zxid, select_last_epoch
+from zabcheck.traces.disks.autopurge import add_purge
 from zabcheck.traces.disks.directory_loads import open_directory
 from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import find_release, predict_next_start
@@ -347,7 +348,8 @@ class DiskReader:
         predict = partial(
             predict_next_start, is_changed=is_changed, is_stopped=True, real_build=self.real_build
         )
-        return predict(server, directory, members, self.histories, loads)
+        recovery = predict(server, directory, members, self.histories, loads)
+        return add_purge(recovery, directory, self.recording.files.settings, members.release)
 
 
 def _classify_damage(recovery: Recovery) -> DiskKind:

@@ -78,7 +78,8 @@ def plan_recovery(
         plan = replace(plan, needs_choice=planner.has_undecided_ranges())
         proposed = planner.complete(plan)
         fault = check_plan(proposed, ensemble, search)
-        plan = replace(plan, doubts=(Doubt(DoubtKind.REJECTED_PLAN, detail=fault),)) if fault else proposed
+        doubts = tuple(dict.fromkeys(planner.obstacles)) or (Doubt(DoubtKind.REJECTED_PLAN, detail=fault),)
+        plan = replace(plan, doubts=doubts) if fault else proposed
     except UnknownFoldersError as error:
         plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
     except StopSearch as stop:
@@ -106,6 +107,7 @@ class _Planner:
         self._disks = ensemble.repaired
         self._problem = ensemble.build_problem(self._disks, has_copies=True)
         self._doubts = self._problem.result.limitations  # of the latest search
+        self.obstacles: tuple[Doubt, ...] = ()  # to the steps that would keep some source
         self._fates = Fates(ensemble, self._problem.ranges, self._problem.histories)
         self._comparer = HistoryComparer(ensemble)
         # If only a copy may be part of the disk, all data is known, and replacing the disk removes the doubt.
@@ -136,6 +138,8 @@ class _Planner:
         for source in () if is_undisputed and ensemble.first else sources:
             if choice := next(self._list_procedures(source, is_choice=True), None):
                 choices[source] = choice
+            else:
+                self.obstacles += self._doubts
         if not choices:
             return replace(plan, doubts=self._doubts or (Doubt(DoubtKind.HARMFUL_ORDER),))
         choices = ChoiceDescriber(ensemble, self._comparer, choices).describe_all()
@@ -304,7 +308,7 @@ class _Planner:
             uncompared = tuple(sorted({*self._problem.result.uncompared, *result.uncompared}))
             yield Procedure(
                 tuple(self._writer.list_steps(source, targets, epoch, first)),
-                self._describe_loss(source, result),
+                self._describe_loss(source, result, ensemble.list_starting(disks)),
                 source.server if targets or is_choice else None,
                 replace(result, uncompared=uncompared),
                 *self._find_origins(source),
@@ -369,7 +373,7 @@ class _Planner:
         )
         return revived or (held if any(unlinked) else set())
 
-    def _describe_loss(self, kept: Disk, result: RestartResult) -> Loss:
+    def _describe_loss(self, kept: Disk, result: RestartResult, starting: Sequence[Disk]) -> Loss:
         """Return the transactions that a source lacks or revives. `ChoiceDescriber` adds the writes and the znodes."""
         ranges, held = self._problem.ranges, self._problem.histories[kept]
         rivals = self._ensemble.list_rivals(kept)
@@ -381,7 +385,7 @@ class _Planner:
         }
         return Loss(
             tuple(replace(each, may_be_committed=True) for txn, each in ranges.items() if txn not in held),
-            is_other_history=bool(rivals),
+            is_other_history=bool(rivals) or any(map(self._ensemble.list_rivals, starting)),
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
             revived=tuple(ranges[txn] for txn in sorted(self._select_revived(kept, rivals))),

@@ -56,6 +56,14 @@ def test_trailer_sections_are_optional(digest_zxid: int | None, last_zxid: int |
     assert (result.digest_zxid, result.digest) == ((9, -77) if digest_zxid else (None, None))
 
 
+@pytest.mark.parametrize("digest_zxid", [None, 9])
+@pytest.mark.parametrize("last_zxid", [None, 11])
+def test_they_are_optional_in_a_compressed_snapshot_too(digest_zxid, last_zxid):
+    content = compress_with_snappy(snapshot(digest_zxid=digest_zxid, last_zxid=last_zxid))
+    (result,) = events(read_snapshot, f"{NAME}.snappy", content)
+    assert (result.valid, result.digest_zxid) == (True, digest_zxid)
+
+
 def test_truncated_snapshot_is_invalid() -> None:
     """The exceptions are the positions at which an older release ends the file."""
     ends = [len(snapshot(digest_zxid=None)), len(snapshot())]

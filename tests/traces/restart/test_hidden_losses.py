@@ -414,3 +414,41 @@ def test_disks_that_are_all_older_than_the_logs_show_do_not_pass(opened, mode, d
     assert (result.verdict, bool(result.plan.choices)) == (
         ("incomplete", True) if doubts else ("holds", False)
     )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "is_moved"),
+    [
+        ("autopurge.purgeInterval=1", True),
+        ("autopurge.purgeInterval=1\nautopurge.snapRetainCount=4", False),
+        ("autopurge.purgeInterval=0", False),
+    ],
+)
+def test_corrupt_snapshots_are_moved_before_autopurge_keeps_only_them(settings, is_moved, tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, leader, *[(0, written)] * 3)
+    for zxid in written[1:]:
+        path = leader.write_snapshot(tmp_path / "s2", zxid)
+        path.write_bytes(path.read_bytes().replace(b"/zookeeper", b"/zookeepex"))
+    with (tmp_path / "s2/zoo.cfg").open("a") as config:
+        config.write(f"{settings}\n")
+    result = check(tmp_path)
+    moved = [name for step in result.plan.procedure.steps for each in step.operations for name in each.files]
+    assert moved == ([f"snapshot.{zxid:x}" for zxid in written[1:]] if is_moved else [])
+    assert result.restart.disks[1].failure == ("autopurge" if is_moved else None)
+
+
+@pytest.mark.slow
+def test_a_choice_names_another_history_if_only_a_disk_that_it_keeps_shows_that(tmp_path):
+    """Epoch 2 was used twice. Only server 3 has a snapshot of the tail that the first one omitted."""
+    first = create_nodes(leader := Leader(), "/a", "/b", "/b/c")
+    write_parts(tmp_path, leader, (0,), (0, first), (first[-1], first))
+    leader.start_epoch(first[0])
+    leader.write_snapshot(tmp_path / "s1", first[0])
+    leader.write_log(tmp_path / "s1", create_nodes(leader, "/d"))
+    for path in tmp_path.glob("s*/version-2"):
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (path / name).write_text("2")
+    plan = check(tmp_path).plan
+    assert (plan.doubts, {each.loss.paths for each in plan.choices}) == ((), {("/b", "/b/c"), ("/d",)})

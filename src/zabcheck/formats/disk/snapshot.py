@@ -215,7 +215,9 @@ def read_trailer(reader: JuteReader, *, is_compressed: bool = False) -> Snapshot
 
     check_seal(reader, is_compressed=is_compressed)
     digest_zxid = digest = last_zxid = unknown_offset = None
-    if has_bytes(_DIGEST.size):
+    # With its seal, the last zxid is longer than a digest, which a server omits with digest.enabled=false.
+    sealed_size = _LAST_ZXID.size + _SEAL.size
+    if has_bytes(_DIGEST.size) and reader.fill(sealed_size + 1) != sealed_size:
         zxid, version, value = reader.unpack(_DIGEST)
         # Before version 2 the digest was a hexadecimal string, so ZooKeeper takes its upper half for a length.
         if version < 2 and 0 <= (length := value >> 32) <= DEFAULT_LENGTH_LIMIT:
