@@ -12,6 +12,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
 from zabcheck.traces.disks.forks import find_fork, share_record
+from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
@@ -101,9 +102,16 @@ class HistoryComparer:
     def _find_own_part(self, holder: Disk, other: Disk) -> OwnPart:
         fork, is_logged = self._locate_fork(holder, other)
         witnesses = [holder] if self.are_related(holder, other) else []
+        # A span may reach over the end of an epoch, which the holder may have continued.
+        skipped = sorted(
+            (link.before + 1, link.after - 1) for link in select_epoch_links(other.links, other.runs).values()
+        )
         common = [
-            (span.first, span.last if fork is None else min(span.last, fork - 1))
+            part
             for span in self._list_spans(other, *witnesses)
+            for part in _subtract(
+                span.first, span.last if fork is None else min(span.last, fork - 1), skipped if fork else ()
+            )
         ]
         spans, segments = [], []
         for span in self._list_spans(holder):
