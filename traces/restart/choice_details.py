@@ -46,6 +46,10 @@ class ChoiceDescriber:
         if kept in self._copies and all(each in self._copies for each in self._choices):
             newest = max(self._ensemble.repaired.values(), key=lambda disk: disk.covered_or_logged_zxid)
             brought_back.update(self._comparer.find_own_writes(kept, newest))
+        if any(
+            each.current_epoch > kept.current_epoch and not each.is_whole for each in self._ensemble.supplied
+        ):
+            brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
         rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()
         loss = replace(

@@ -167,16 +167,22 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
     givers = (
         each for each in others if each is not holder and any(file.name in names for file in each.files)
     )
-    if any(find_fork(combined, each) is not None for each in (combined, holder, *givers)):
+    relatives = [
+        each
+        for each in dict.fromkeys((holder, *others))
+        if share_record(combined, each) and not any(compare_logs([combined, each]))
+    ]
+    if any(
+        find_fork(combined, each) is not None
+        for each in dict.fromkeys((combined, holder, *givers, *relatives))
+    ):
         return False
     if _fails_digest_at_joint(combined, [holder, *others]):
         return False
     # If epoch numbers were used again, the snapshot may have writes that a digest shows this epoch to omit.
-    relatives = (each for each in (holder, *others) if share_record(combined, each))
     verified = [
         link
         for disk in relatives
-        if not any(compare_logs([combined, disk]))
         for link in disk.links
         if link.after <= combined.last_zxid and link.after in disk.digests.verified_epoch_starts
     ]

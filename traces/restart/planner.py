@@ -320,8 +320,10 @@ class _Planner:
             self._ensemble.copies.folders,
             source.runs[-1].source if source.runs else source.snapshot,
         )
+        # By name, because a log that was cut is another source.
+        has_end = (each for each in folders if end and any(file.name == end.name for file in each.files))
         copy = (
-            folders[each] for each in folders if each is source or (source.is_combined and end in each.files)
+            folders[each] for each in (source, *(has_end if source.is_combined else ())) if each in folders
         )
         bases = (
             each.server for each in (*self._ensemble.supplied, *folders) if source.snapshot in each.files

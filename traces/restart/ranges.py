@@ -17,9 +17,10 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.disks.replay_plan import Link
 
 
 class Span(NamedTuple):
@@ -52,7 +53,7 @@ class Ranges:
         )
         self._linked_epochs = {0, *links} - {*map(get_epoch, later)}
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
-        self._unconfirmed = {disk: self._list_unconfirmed(disk) for disk in disks}
+        self._unconfirmed = {disk: self._list_unconfirmed(disk, links) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
         ends |= {link.before for link in links.values()}
@@ -87,7 +88,7 @@ class Ranges:
             return zxid in self._snapshots[disk]
         return not any(start < zxid <= end for start, end in self._unconfirmed[disk])
 
-    def _list_unconfirmed(self, disk: Disk) -> list[tuple[int, int]]:
+    def _list_unconfirmed(self, disk: Disk, links: Mapping[int, Link]) -> list[tuple[int, int]]:
         """Return the ends of other histories that nothing shows a snapshot to have, each as two zxids: (start, end].
 
         A later epoch may have omitted them. That the tree lacks their znodes proves nothing, since it may have deleted
@@ -104,7 +105,9 @@ class Ranges:
             if is_earlier and write > shown.get(get_epoch(write), 0):
                 unconfirmed.append((max((each for each in shown.values() if each < write), default=0), end))
             elif is_earlier or min(self._snapshots[other].last_by_epoch) <= first_epoch:
-                shown |= {epoch: max(zxid, shown.get(epoch, 0)) for epoch, zxid in other.last_writes.items()}
+                linked = History(end, links).last_by_epoch if is_earlier and write else {}
+                for epoch, zxid in (*other.last_writes.items(), *linked.items()):
+                    shown[epoch] = max(zxid, shown.get(epoch, 0))
         return unconfirmed
 
     def is_assumed(self, disk: Disk, zxid: int) -> bool:
