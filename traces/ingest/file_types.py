@@ -40,6 +40,8 @@ if TYPE_CHECKING:
 
 # A file's type is detected from this many leading bytes.
 SNIFF_BYTES = 1 << 16
+# The reference server writes a snapshot under this name, so a crash can leave one. It has acknowledged none of them.
+UNFINISHED_SNAPSHOT_PATTERN = re.compile(r"snapshot-[0-9a-f]+\.tmp")
 CONFIG_FILE_PATTERN = re.compile(r"\.(?:cfg|conf|properties|dynamic)(?:\.[0-9a-f]+|\.next)?$")
 # A line may end with CR alone. An indent that could span lines would take quadratic time on blank lines.
 _KEY_START = rb"(?<![^\r\n])[^\S\r\n]*"
@@ -144,7 +146,8 @@ def _classify_file(
         files.captures.append(source)
     elif head.startswith((HEADER_BYTES[:8], SNAPSHOT_MAGIC + HEADER_BYTES[4:8])):
         files.unrecognized.append(source.name)
-        files.renamed_data.append(source.name)
+        if not UNFINISHED_SNAPSHOT_PATTERN.fullmatch(base):
+            files.renamed_data.append(source.name)
     elif is_packed(head):  # the text of its members must not make it a log
         files.unrecognized.append(source.name)
         if "." not in base:

@@ -162,7 +162,7 @@ ARCHIVES_WITH_LOGS = sorted({*DATA.rglob("*.tar.*")} - WITHOUT_LOGS)
 @pytest.mark.parametrize("archive", ARCHIVES_WITH_LOGS, ids=lambda path: path.name)
 def test_every_recorded_log(archive):
     with tarfile.open(archive) as tar:
-        texts = [tar.extractfile(member).read() for member in tar if member.name.endswith(".log")]
+        texts = [tar.extractfile(member).read() for member in tar if member.name.endswith((".log", ".out"))]
     assert texts
     for text in texts:
         assert_skipping_changes_nothing(text)
