@@ -53,9 +53,8 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
         if step.kind is not StepKind.START:
             return _describe_change(step, servers)
         if step is not starts[0]:
-            return StepText(
-                f"when srvr shows a Mode other than read-only on each started server, start {servers}"
-            )
+            # A server without a quorum may show the Mode read-only.
+            return StepText(f"when srvr shows each started server as leader or follower, start {servers}")
         sentence = f"start {servers}"
         if starts[1:]:
             sentence += (
