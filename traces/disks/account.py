@@ -10,7 +10,7 @@ from functools import cached_property, partial
 from itertools import dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
@@ -149,6 +149,10 @@ class Disk:
     @property
     def snapshot(self) -> Source | None:
         return next((file for file in self.files if file.basename == self.snapshot_name), None)
+
+    @property
+    def epoch_files(self) -> list[Source]:
+        return [file for file in self.files if file.basename in EPOCH_FILES]
 
     def add_damage(self, lost: LoadFaults) -> Disk:
         recovery = replace(self.recovery, damage=self.recovery.damage | lost)

@@ -9,7 +9,9 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY
+from zabcheck.checker.errors import UsageError
+from zabcheck.formats.config.java_properties import JavaProperty
+from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY, parse_purge_interval
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.results.recovery import StartFailure
 
@@ -54,9 +56,15 @@ def add_purge(recovery: Recovery, directory: DataDirectory, settings: Settings, 
 def _list_retained_counts(settings: Settings) -> Iterator[int]:
     """Yield the number of snapshots that the purge keeps, for each zoo.cfg that enables it."""
     for each in settings.by_path.values():
-        interval = each.get(PURGE_INTERVAL_KEY, "0")
-        if any(digit in interval for digit in "123456789") and not interval.startswith("-"):
+        if _may_purge(each.get(PURGE_INTERVAL_KEY, "0")):
             count = MIN_RETAINED
             with suppress(ValueError):
                 count = max(int(each.get("autopurge.snapRetainCount", "")), MIN_RETAINED)
             yield count
+
+
+def _may_purge(interval: str) -> bool:
+    try:
+        return parse_purge_interval(JavaProperty(PURGE_INTERVAL_KEY, interval, "zoo.cfg")) > 0
+    except UsageError:
+        return True  # the operator must correct the value before a start

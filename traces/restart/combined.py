@@ -110,8 +110,7 @@ class LogChain:
         """Return the disk with one of `snapshots` and the holder's epochs, if it is sound."""
         holder, segments = self._holder, self._select_segments(self.snapshots[snapshot])
         logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
-        epochs = [file for file in holder.files if file.basename in EPOCH_FILES]
-        disk = reader.read_repaired(holder.server, [snapshot, *logs, *epochs], DiskKind.COPIED)
+        disk = reader.read_repaired(holder.server, [snapshot, *logs, *holder.epoch_files], DiskKind.COPIED)
         guessed = self._guesses.keys() & {run.first for run in disk.runs if run.first > disk.snapshot_zxid}
         if (
             not disk.is_sound

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH, EPOCH_FILES
+from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.forks import find_fork
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
@@ -19,7 +19,6 @@ from zabcheck.traces.results.restart import DiskKind
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.restart.epochs import Epochs
 
@@ -45,7 +44,7 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     """Return the disk with the logs or snapshots that were moved out of it, unless its server has run without them."""
     ordered = sorted((disk, *parts), key=lambda each: (each.last_zxid, each is disk))
     logs = {zxid: log for each in ordered for zxid, log in sort_by_zxid(each.files, "log")}
-    epochs = next(filter(None, map(_list_epoch_files, (disk, *reversed(ordered)))), [])
+    epochs = next((each.epoch_files for each in (disk, *reversed(ordered)) if each.epoch_files), [])
     pooled = reader.read(disk.server, [*logs.values(), *epochs], is_changed=True)
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
     if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
@@ -57,10 +56,6 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
         if whole.is_sound:
             return replace(whole, is_combined=True)
     return None
-
-
-def _list_epoch_files(disk: Disk) -> list[Source]:
-    return [file for file in disk.files if file.basename in EPOCH_FILES]
 
 
 class Copies:

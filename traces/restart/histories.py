@@ -73,7 +73,7 @@ class HistoryComparer:
         self._ensemble = ensemble
         self._find_fork, self._have_same_beginning = cache(find_fork), cache(_have_same_beginning)
         self.list_relatives, self._list_spans = cache(self._list_relatives), cache(self._compute_spans)
-        self.find_own_writes = cache(self._find_own_writes)
+        self.find_own_writes, self._build_ranges = cache(self._find_own_writes), cache(self._compute_ranges)
 
     def are_related(self, one: Disk, other: Disk) -> bool:
         """Return whether each zxid stands for one transaction in both histories, so that their epochs compare."""
@@ -93,9 +93,13 @@ class HistoryComparer:
         related = (each for each in supplied if each is not disk and self.are_related(disk, each))
         return [disk, *(each for each in related if not self._may_hide_fork(disk, each))]
 
+    def _compute_ranges(self, disk: Disk, *others: Disk) -> Ranges:
+        """Return the ranges for a disk. Only its relatives and ``others`` can show where its epochs end."""
+        return Ranges([*dict.fromkeys((*self.list_relatives(disk), *others))])
+
     def _compute_spans(self, disk: Disk, *others: Disk) -> list[Span]:
-        """Return the history of a disk. Only its relatives and ``others`` can show where its epochs end."""
-        ranges = Ranges([*dict.fromkeys((*self.list_relatives(disk), *others))])
+        """Return the history of a disk."""
+        ranges = self._build_ranges(disk, *others)
         held = {*ranges.list_history(disk)}
         return [span for span in ranges.spans if span.txn in held]
 
@@ -180,7 +184,7 @@ class HistoryComparer:
 
     def _select_applied(self, disk: Disk) -> Callable[[int], bool]:
         """Return a test of whether a record is known to be in a disk's history, and not superseded by a SNAP."""
-        ranges = Ranges(self.list_relatives(disk))
+        ranges = self._build_ranges(disk)
         return lambda zxid: (
             not ranges.is_assumed(disk, zxid) or zxid <= disk.last_writes.get(get_epoch(zxid), 0)
         )
@@ -189,7 +193,7 @@ class HistoryComparer:
         self, holder: Disk, other: Disk, own: Mapping[str, StatPersisted], others: Mapping[str, StatPersisted]
     ) -> Callable[[int], bool]:
         """Return a test of whether ``other`` is known to lack a transaction that nothing shows it to have."""
-        ranges, (fork, _) = Ranges(self.list_relatives(other)), self._locate_fork(holder, other)
+        ranges, (fork, _) = self._build_ranges(other), self._locate_fork(holder, other)
         if not ranges.is_assumed(other, holder.covered_or_logged_zxid):
             return lambda zxid: not ranges.is_assumed(other, zxid) or (fork is not None and zxid >= fork)
         # A history that lacks one write also lacks the later ones.
