@@ -100,4 +100,5 @@ def load_copies(truth, hosts):
         for name in sorted({path.name for path in home.glob("**/version-2.*") if ".new" not in path.name}):
             yield Replica(truth, home.glob(f"**/{name}/*"), home.glob(f"**/{name}"))
         if moved := list(home.glob("backup/version-2/*")):
-            yield Replica(truth, moved + list_disk_files(home), [home / "backup/version-2"])
+            rest = [path for path in list_disk_files(home) if path.stem != "log"]
+            yield Replica(truth, moved + rest, [home / "backup/version-2"])

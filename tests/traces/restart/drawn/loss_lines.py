@@ -13,7 +13,7 @@ class LossLines:
 
     def __init__(self, oracle, procedure, leader):
         self.oracle, self.truth, self.procedure, self.leader = oracle, oracle.truth, procedure, leader
-        self.loss, self.kept = procedure["loss"], leader.history
+        self.loss, self.kept = procedure["loss"], leader.loaded
 
     def check(self):
         yield from self.check_given_up()
@@ -37,10 +37,7 @@ class LossLines:
 
     def check_brought_back(self):
         oracle = self.oracle
-        # The epochs of another life do not compare.
-        later = (
-            each for each in oracle.images if each.epoch > self.leader.epoch and each.history & self.kept
-        )
+        later = filter(self.is_later, oracle.images)
         certain = unite(map(oracle.list_omitted, later)) & oracle.discarded & self.kept
         possible = unite(self.list_seemingly_omitted(each) for each in oracle.images)
         if oracle.may_hide_epoch:
@@ -49,6 +46,11 @@ class LossLines:
             certain |= self.kept & oracle.supplied - unite(each.history for each in oracle.disks.values())
             possible |= unite(self.kept - each.loaded for each in oracle.disks.values())
         yield from self.check_writes("brought_back", certain, possible)
+
+    def is_later(self, image):
+        """Return whether an image is from a later epoch of the same life. After a restore, a higher one may be earlier."""
+        ended_before = all(epoch.serial < self.leader.head.serial for epoch in image.epochs)
+        return image.epoch > self.leader.epoch and image.history & self.kept and not ended_before
 
     def list_seemingly_omitted(self, image):
         """Return the kept transactions that an image lacks, although its epoch may be later than theirs."""
@@ -79,12 +81,11 @@ class LossLines:
                 yield f"false {key} path: {path}"
 
     def differs(self, path):
-        """Return whether some supplied tree has another znode at ``path`` than the resulting one."""
+        """Return whether some supplied tree or history has another znode at ``path`` than the resulting tree."""
         trees = self.truth.trees
-        return any(
-            each.tree.get(path) != self.leader.tree.get(path)
-            or trees[each.head].get(path) != trees[self.leader.head].get(path)
-            for each in self.oracle.images
+        right, data = trees[self.leader.head].get(path), self.leader.tree.get(path)
+        return (right and right.data) != data or any(
+            each.tree.get(path) != data or trees[each.head].get(path) != right for each in self.oracle.images
         )
 
     def check_ignored_copies(self):
@@ -97,12 +98,21 @@ class LossLines:
             elif (
                 copy.history <= self.kept
                 and not self.list_seemingly_omitted(copy)
+                and not self.may_seem_given_up(copy)
                 and all(map(self.oracle.is_sound, (copy, self.leader)))
                 and (copy.logged or recording / name.parts[0] / "backup/version-2" not in named)  # its logs
             ):
                 yield f"false ignored_copies: {name} is kept"
         for path in named - unite(copy.folders for copy in self.oracle.copies):
             yield f"false ignored_copies: {path} is no copy"
+
+    def may_seem_given_up(self, copy):
+        """Return whether no log shows that the kept history continues a copy, and the loss line says so."""
+        following = min(self.kept - copy.history, default=None)
+        is_linked = following is None or any(
+            {copy.head, following} <= each.logged for each in self.oracle.images
+        )
+        return not (is_linked or self.loss["given_up"]["is_count_exact"])
 
     def list_last_epochs(self):
         """Return the established epochs that may be the last one of which the files have a sign."""
