@@ -96,7 +96,8 @@ class ChoiceDescriber:
             return self._comparer.includes(kept, other) and self._comparer.includes(other, kept)
 
         # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
-        joined = (each for each in self._ensemble.at_stake if each.current_epoch > kept.current_epoch)
+        supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)
+        joined = (each for each in supplied if each.possible_epoch > kept.current_epoch)
         others = [each for each in (*self._holders, *joined) if not has_same_transactions(each)]
         return bool(others) and all(
             self._comparer.served_after(kept, each, self._all_copies) for each in others

@@ -231,7 +231,7 @@ class HistoryComparer:
 
         def has_later_epoch(later: Disk, earlier: Disk) -> bool:
             # The disks may have been restored after a copy was set aside, and then count their epochs again.
-            if later in copies or later.current_epoch <= earlier.current_epoch:
+            if later in copies or later.current_epoch <= earlier.possible_epoch:
                 return False
             joined = [each for each in self._ensemble.supplied if each.current_epoch == later.current_epoch]
             is_established = self._ensemble.epochs.is_established_after(later.current_epoch - 1, joined)
@@ -243,7 +243,7 @@ class HistoryComparer:
 
         def has_later_record(later: Disk, earlier: Disk) -> bool:
             # No file has the time of an epoch without records. A folder of another history has not served since.
-            is_idle = earlier.current_epoch > get_epoch(earlier.covered_or_logged_zxid)
+            is_idle = earlier.possible_epoch > get_epoch(earlier.covered_or_logged_zxid)
             if is_idle and (earlier not in copies or self.are_related(later, earlier)):
                 return False
             time, earlier_time = (_read_time(each, each.covered_or_logged_zxid) for each in (later, earlier))

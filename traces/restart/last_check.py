@@ -66,8 +66,8 @@ class _Check:
         for leader in self._leaders:
             if any(compare_logs([leader, disk])):
                 return False
-            # The logs of another history would misplace the ends of the epochs.
-            related = [each for each in self._supplied if not any(compare_logs([leader, each]))]
+            # The files of another history would misplace the ends of the epochs.
+            related = [each for each in self._supplied if not self._ensemble.are_in_conflict([leader, each])]
             ranges = Ranges([leader, disk, *related])
             if not {*ranges.list_history(disk)} <= {*ranges.list_history(leader)}:
                 return False

@@ -199,11 +199,12 @@ class _Planner:
             for disk in ranked
             if not any(self._includes(each, disk) and self._includes(disk, each) for each in faulty)
         ]
-        return [
-            disk
-            for count, disk in enumerate(whole)
-            if not any(self._includes(each, disk) for each in whole[:count])
-        ]
+        # Inclusion is not transitive: a disk without logs may fit two histories that contradict each other.
+        sources: list[Disk] = []
+        for disk in whole:
+            if not any(self._includes(each, disk) for each in sources):
+                sources = [*(each for each in sources if not self._includes(disk, each)), disk]
+        return sources
 
     def _exceeds(self, better: Disk, disk: Disk) -> bool:
         """Return whether a disk has lost znodes of the other, and has nothing of its own."""
