@@ -154,6 +154,9 @@ class Disk:
     def epoch_files(self) -> list[Source]:
         return [file for file in self.files if file.basename in EPOCH_FILES]
 
+    def has_record(self, zxid: int) -> bool:
+        return any(run.first <= zxid <= run.last for run in self.runs)
+
     def add_damage(self, lost: LoadFaults) -> Disk:
         recovery = replace(self.recovery, damage=self.recovery.damage | lost)
         return replace(self, recovery=recovery, repaired=self.repaired and self.repaired.add_damage(lost))

@@ -7,11 +7,13 @@ snapshot can show a fork although the logs were purged.
 from __future__ import annotations
 
 from contextlib import suppress
-from itertools import product
+from itertools import product, starmap
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import TXN_HEADER
+from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
@@ -36,11 +38,28 @@ def find_fork(one: Disk, other: Disk) -> int | None:
         other_times = _read_write_times(other)
         forks += (zxid for zxid, time in times.items() if other_times.get(zxid, time) != time)
         forks += _compare_with_log(other_times, one)
-        for a, b in product(one.runs, other.runs):
-            forks += filter(
-                None, [find_different_record(max(a.first, b.first), min(a.last, b.last), [a], [b])]
-            )
+        forks += list_different_records(one, other)
     return min(forks, default=None)
+
+
+def list_different_records(one: Disk, other: Disk) -> Iterator[int]:
+    """Yield the first zxid with different records for each pair of runs that has one."""
+    if all(starmap(_are_identical, product(one.fingerprints, other.fingerprints))):
+        return
+    for run, other_run in product(one.runs, other.runs):
+        first, last = max(run.first, other_run.first), min(run.last, other_run.last)
+        if zxid := find_different_record(first, last, [run], [other_run]):
+            yield zxid
+
+
+def have_different_records(one: Disk, other: Disk) -> bool:
+    return any(list_different_records(one, other))
+
+
+def _are_identical(*runs: tuple[int, bytearray]) -> bool:
+    """Return whether two runs have equal fingerprints where they overlap, so that no record must be read."""
+    (start, earlier), (first, later) = sorted(runs, key=itemgetter(0))
+    return later.startswith(memoryview(earlier)[(first - start) * FINGERPRINT_SIZE :][: len(later)])
 
 
 def share_record(one: Disk, other: Disk) -> bool:

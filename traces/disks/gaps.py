@@ -68,7 +68,7 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
 def _has_other_record(one: Disk, other: Disk, zxid: int) -> bool:
     """Return whether two logs have different transactions with this zxid, as they do if its epoch was used twice."""
     with suppress(UnreadableError):
-        are_logged = one is not other and all(clip_runs(disk.runs, zxid, zxid) for disk in (one, other))
+        are_logged = one is not other and one.has_record(zxid) and other.has_record(zxid)
         return are_logged and find_different_record(zxid, zxid, one.runs, other.runs) is not None
     return False
 

@@ -104,12 +104,14 @@ class Abstraction:
         )
 
     def may_hide_records(self) -> bool:
-        runs = [run for disk in self._found.values() for run in disk.runs]
+        def is_logged(zxid: int) -> bool:
+            return any(disk.has_record(zxid) for disk in self._found.values())
+
         unheld = (span for span in self._ranges.spans if span.txn not in self.range_by_txn)
-        has_unheld = any(run.first <= span.last <= run.last for span in unheld for run in runs)
+        has_unheld = any(is_logged(span.last) for span in unheld)
         # After a restore, the disks may have used the zxids of such a copy again.
         ends = (copy.last_zxid for copy in self._ensemble.copies.folders if copy.runs)
-        has_unlinked_copy = not all(any(run.first <= end <= run.last for run in runs) for end in ends)
+        has_unlinked_copy = not all(map(is_logged, ends))
         return has_unheld or has_unlinked_copy or bool(self.find_unlinked())
 
     def find_unlinked(self) -> set[int]:

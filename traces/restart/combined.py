@@ -10,12 +10,11 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
-from zabcheck.traces.disks.forks import find_fork, share_record
+from zabcheck.traces.disks.forks import find_fork, have_different_records, share_record
 from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
-from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs
-from zabcheck.traces.restart.doubts import compare_logs
+from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
@@ -36,7 +35,7 @@ class LogChain:
         self._holder, self._is_own_order = holder, guess_from is holder and holder is not base
         self._disks = [holder]
         for disk in dict.fromkeys((base, *others)):
-            if disk is not holder and not any(any(compare_logs([disk, each])) for each in self._disks):
+            if disk is not holder and not any(have_different_records(disk, each) for each in self._disks):
                 self._disks.append(disk)
         self._runs = [(run, disk) for disk in self._disks for run in disk.runs]
         links = select_epoch_links(
@@ -169,7 +168,7 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
     relatives = [
         each
         for each in dict.fromkeys((holder, *others))
-        if share_record(combined, each) and not any(compare_logs([combined, each]))
+        if share_record(combined, each) and not have_different_records(combined, each)
     ]
     if any(
         find_fork(combined, each) is not None
@@ -192,14 +191,14 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
 def _fails_digest_at_joint(combined: Disk, disks: Sequence[Disk]) -> bool:
     """Return whether the digests begin to differ within an epoch, where no single disk has the files on both sides."""
     zxid = combined.mismatch.zxid if combined.mismatch else 0
-    if get_counter(zxid) <= 1 or not clip_runs(combined.runs, zxid, zxid):
+    if get_counter(zxid) <= 1 or not combined.has_record(zxid):
         return False
 
     def has_predecessor(disk: Disk) -> bool:
         has_snapshot = combined.snapshot in disk.files and combined.snapshot_end >= zxid - 1
-        return has_snapshot or bool(clip_runs(disk.runs, zxid - 1, zxid - 1))
+        return has_snapshot or disk.has_record(zxid - 1)
 
-    return not any(clip_runs(disk.runs, zxid, zxid) and has_predecessor(disk) for disk in disks)
+    return not any(disk.has_record(zxid) and has_predecessor(disk) for disk in disks)
 
 
 def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:

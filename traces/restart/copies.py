@@ -7,12 +7,10 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.forks import find_fork
+from zabcheck.traces.disks.forks import find_fork, have_different_records
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unlinked import has_other_history, have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
-from zabcheck.traces.readers.disks.log_index import clip_runs
-from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
@@ -93,7 +91,7 @@ class Copies:
 
     def list_loggers(self, zxid: int) -> set[int]:
         """Return the servers that have logged a transaction, according to their copies."""
-        return {copy.server for copy in self.folders for run in copy.runs if run.first <= zxid <= run.last}
+        return {copy.server for copy in self.folders if copy.has_record(zxid)}
 
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
         holders = list_holders(copy, disks, [*self.folders])
@@ -126,11 +124,10 @@ def _is_contradicted(disk: Disk, copy: Disk) -> bool:
     has_unloaded_records = copy.shown_zxid > copy.last_zxid
     if has_unloaded_records and any(link.before < copy.shown_zxid < link.after for link in starts):
         return True
-    if any(compare_logs([disk, copy])):
+    if have_different_records(disk, copy):
         return True
     end = copy.covered_or_logged_zxid
-    is_linked = all(clip_runs(each.runs, end, end) for each in (disk, copy))
-    if is_linked:
+    if disk.has_record(end) and copy.has_record(end):
         return False
     # Zxids repeat after a reset or a restore. Without a common record, only the trees show that.
     if find_fork(disk, copy) is not None:

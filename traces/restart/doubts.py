@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cache
-from itertools import combinations, product, starmap
-from operator import itemgetter
+from itertools import combinations, product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.formats.zxids import get_counter, make_zxid
-from zabcheck.traces.disks.account import FINGERPRINT_SIZE
-from zabcheck.traces.disks.equal_records import find_different_record
+from zabcheck.traces.disks.forks import have_different_records, list_different_records
 from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes, may_precede
 from zabcheck.traces.restart.losses import list_other_znodes
@@ -33,19 +31,8 @@ if TYPE_CHECKING:
 def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
     """Yield a doubt for each pair of logs in which a zxid has different records, as after an epoch was used twice."""
     for one, other in combinations(disks, 2):
-        if all(starmap(_are_identical, product(one.fingerprints, other.fingerprints))):
-            continue
-        for run, other_run in product(one.runs, other.runs):
-            first, last = max(run.first, other_run.first), min(run.last, other_run.last)
-            if zxid := find_different_record(first, last, [run], [other_run]):
-                yield Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
-                break
-
-
-def _are_identical(*runs: tuple[int, bytearray]) -> bool:
-    """Return whether two runs have equal fingerprints where they overlap, so that no record must be read."""
-    (start, earlier), (first, later) = sorted(runs, key=itemgetter(0))
-    return later.startswith(memoryview(earlier)[(first - start) * FINGERPRINT_SIZE :][: len(later)])
+        if zxid := next(list_different_records(one, other), None):
+            yield Doubt(DoubtKind.DIFFERENT_DATA, (one.server, other.server), f"transaction {zxid:#x}")
 
 
 class TreeComparer:
@@ -123,7 +110,7 @@ class TreeComparer:
         """Return the znodes that only ``other`` has in this state, at a common zxid if there is one."""
         trees = self.compare([kept, other])
         is_unlinked = len(trees.replicas) < 2 and other.last_zxid < kept.last_zxid
-        if is_unlinked and not any(compare_logs([kept, other])) and have_same_beginning(other, kept):
+        if is_unlinked and not have_different_records(kept, other) and have_same_beginning(other, kept):
             return list_missed_writes(other, kept)  # later transactions explain its other differences
         if trees.has_two_histories or not 0 < len(trees.differences) == trees.difference_count:
             return list_other_znodes(kept, other)

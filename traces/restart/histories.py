@@ -137,7 +137,7 @@ class HistoryComparer:
         if fork is None:
             return None, is_damaged or share_record(one, other) or self._have_same_beginning(one, other)
         if get_counter(fork) > 1:
-            return fork, all(clip_runs(disk.runs, fork - 1, fork - 1) for disk in (one, other))
+            return fork, one.has_record(fork - 1) and other.has_record(fork - 1)
         return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
 
     def _may_hide_fork(self, one: Disk, other: Disk) -> bool:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
-from zabcheck.traces.restart.doubts import compare_logs
+from zabcheck.traces.disks.forks import have_different_records
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.restart.replay import Hosts, RejectedPlanError, require
 from zabcheck.traces.results.plan import StepKind
@@ -64,7 +64,7 @@ class _Check:
     def keeps(self, disk: Disk) -> bool:
         """Return whether the ensemble has all transactions of a supplied disk after these steps."""
         for leader in self._leaders:
-            if any(compare_logs([leader, disk])):
+            if have_different_records(leader, disk):
                 return False
             # The files of another history would misplace the ends of the epochs.
             related = [each for each in self._supplied if not self._ensemble.are_in_conflict([leader, each])]
@@ -122,7 +122,7 @@ class _Check:
         kept = self._histories[leader]
         for disk in self._supplied:
             lost = self._histories[disk] - kept
-            is_other_history = any(compare_logs([leader, disk]))
+            is_other_history = have_different_records(leader, disk)
             # A fallback may also drop the records of a disk that no server loads whole.
             may_lose = self._is_chosen or (self._plan.choices and not disk.is_sound)
             require(may_lose or not (lost or is_other_history), "lose a transaction that a disk has")

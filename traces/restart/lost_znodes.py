@@ -69,7 +69,7 @@ def _has_applied(
     servers = {each.server for each in supplied}
 
     def is_on_majority(zxid: int) -> bool:
-        loggers = {each.server for each in supplied if clip_runs(each.runs, zxid, zxid)}
+        loggers = {each.server for each in supplied if each.has_record(zxid)}
         return len(loggers) > max(len(servers) // 2, 1)
 
     return has_reached(tree, (zxid for zxid in zxids if not is_on_majority(zxid)), ends)

@@ -80,7 +80,7 @@ class Ranges:
                 pending = None
 
     def _locate(self, zxid: int) -> list[tuple[bool, bool]]:
-        return [(self._is_in_snapshot(disk, zxid), _is_logged(disk, zxid)) for disk in self._snapshots]
+        return [(self._is_in_snapshot(disk, zxid), disk.has_record(zxid)) for disk in self._snapshots]
 
     def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
         """Return whether the snapshot has a transaction. Where no log shows that, the trees must."""
@@ -124,7 +124,7 @@ class Ranges:
         """Return whether a log has the learner's last zxid, and goes on with an epoch whose predecessor is unknown."""
         starts = (disk.covered_zxid + 1, *(run.first for run in disk.runs))
         epochs = {get_epoch(zxid) for zxid in starts if get_counter(zxid) == 1} - self._linked_epochs
-        return _is_logged(disk, learner.last_zxid) and max(epochs, default=0) > learner.current_epoch
+        return disk.has_record(learner.last_zxid) and max(epochs, default=0) > learner.current_epoch
 
     def list_history(self, disk: Disk) -> Sequence[Txn]:
         """Return the ranges that a server loads from a disk."""
@@ -138,8 +138,3 @@ class Ranges:
         return kind(
             make_log(*records), make_log(*in_snapshot), RecordedZxid(*unpack_zxid(disk.snapshot_zxid))
         )
-
-
-def _is_logged(disk: Disk, zxid: int) -> bool:
-    """Return whether a disk's log has a record with this zxid."""
-    return any(run.first <= zxid <= run.last for run in disk.runs)

@@ -48,7 +48,7 @@ class LossLines:
         yield from self.check_writes("brought_back", certain, possible)
 
     def is_later(self, image):
-        """Return whether an image is from a later epoch of the same life. After a restore, a higher one may be earlier."""
+        """Return whether an image is from a later epoch of the same life. A restore can reverse the numbers."""
         ended_before = all(epoch.serial < self.leader.head.serial for epoch in image.epochs)
         return image.epoch > self.leader.epoch and image.history & self.kept and not ended_before
 
