@@ -122,7 +122,7 @@ def _describe_revival(loss: Loss, *, has_other_choices: bool) -> str:
 
 def _describe_writes(writes: ClientWrites) -> str:
     """Return a phrase such as ``30 client writes to /a, /b, /c and others (TIME to TIME UTC)``."""
-    paths = f" to {_abbreviate(writes.paths)}" if writes.paths else ""
+    paths = f" to {_abbreviate(writes.paths, has_others=writes.has_undone)}" if writes.paths else ""
     states = f"a tree's state of {_abbreviate(writes.other_paths)}" if writes.other_paths else ""
     if writes.first_time is None or writes.last_time is None:
         subject = ", and ".join(filter(None, (paths and f"client writes{paths}", states)))
@@ -138,8 +138,9 @@ def _describe_writes(writes: ClientWrites) -> str:
     return f"{logged}, and {states}" if states else logged
 
 
-def _abbreviate(paths: Sequence[str]) -> str:
-    return join_with_and([*paths[:MAX_SHOWN_PATHS], *(["others"] if paths[MAX_SHOWN_PATHS:] else [])])
+def _abbreviate(paths: Sequence[str], *, has_others: bool = False) -> str:
+    is_partial = has_others or len(paths) > MAX_SHOWN_PATHS
+    return join_with_and([*paths[:MAX_SHOWN_PATHS], *(["others"] if is_partial else [])])
 
 
 def _format_period(first: int, last: int) -> str:

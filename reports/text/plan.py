@@ -23,10 +23,8 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
         yield "Action", f"{remedies}; start no server yet".removeprefix("; ")
     yield from list_choice_fields(plan)
     if plan.has_earlier_loss:
-        yield (
-            "Not used",
-            "commits were lost earlier, and no step restores them; `zabcheck validate` names their copies",
-        )
+        effect = "a choice may not restore them" if plan.choices else "no step restores them"
+        yield "Not used", f"commits were lost earlier, and {effect}; `zabcheck validate` names their copies"
 
 
 def introduce_procedure(

@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.java_compat import wrap_int32
+from zabcheck.formats.zxids import get_epoch
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
+    from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.traces.disks.account import Disk
 
 
@@ -35,6 +37,38 @@ def have_same_beginning(older: Disk, newer: Disk) -> bool:
     return bool(own & surviving) and {czxid for czxid, *_ in own}.isdisjoint(
         czxid for czxid, *_ in surviving - own
     )
+
+
+def list_unconfirmed_writes(older: Disk, newer: Disk, *, was_disk_lost: bool) -> list[str]:
+    """Return the znodes with a write on the older disk for which the newer one may have used the zxid again.
+
+    The newer disk has all writes up to the last one that both trees show. Its later zxids of an epoch suggest that it
+    has the rest too, but a restored quorum repeats them. So they do not suffice for a znode that is gone, and for no
+    write once a disk is known to be lost.
+    """
+    old, new = older.read_stats(), newer.read_stats()
+    confirmed, _ = max(_list_writes(old) & _list_writes(new), default=(0, 0))
+
+    def is_passed(zxid: int) -> bool:
+        epoch = get_epoch(zxid)
+        return zxid <= newer.last_writes.get(epoch, 0) or get_epoch(newer.covered_zxid) == epoch
+
+    def is_gone(path: str) -> bool:
+        return old[path].czxid > confirmed and (path not in new or new[path].czxid != old[path].czxid)
+
+    return sorted(
+        path
+        for path, stat in old.items()
+        if confirmed < stat.mzxid <= older.covered_or_logged_zxid
+        and not stat.ephemeral_owner
+        and is_passed(stat.mzxid)
+        and (was_disk_lost or is_gone(path))
+    )
+
+
+def _list_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int]]:
+    """Return the zxid and the time of each transaction that a tree shows."""
+    return {each for stat in stats.values() for each in ((stat.czxid, stat.ctime), (stat.mzxid, stat.mtime))}
 
 
 def _list_creations(older: Disk, newer: Disk) -> Iterator[set[tuple[int, int, str]]]:

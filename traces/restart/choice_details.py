@@ -139,6 +139,7 @@ class ChoiceDescriber:
             max(times, default=None),
             self._redact(writes.paths),
             self._redact(path for path in writes.other_paths if path not in writes.paths),
+            writes.has_undone,
         )
 
     def _redact(self, paths: Iterable[str]) -> tuple[str, ...]:

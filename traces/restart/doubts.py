@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
@@ -11,7 +11,12 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.formats.zxids import get_counter, make_zxid
 from zabcheck.traces.disks.forks import have_different_records, list_different_records
 from zabcheck.traces.disks.replicas import compare_replicas
-from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes, may_precede
+from zabcheck.traces.disks.unlinked import (
+    have_same_beginning,
+    list_missed_writes,
+    list_unconfirmed_writes,
+    may_precede,
+)
 from zabcheck.traces.restart.losses import list_other_znodes
 from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import ReplicaComparison, SkipReason
@@ -38,9 +43,12 @@ def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
 class TreeComparer:
     """Compares the trees of disks. It reuses a comparison for the same files or, if they agree, for some of them."""
 
-    def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None) -> None:
+    def __init__(
+        self, found: Iterable[Disk], known: ReplicaComparison | None, *, was_disk_lost: bool
+    ) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
+        self._list_unconfirmed = cache(partial(list_unconfirmed_writes, was_disk_lost=was_disk_lost))
         # By the ids and files of the disks.
         self._results = {self._identify(self.number(found)): known} if known else {}
         # The snapshot of each disk that fails no digest but those that another tree may have computed.
@@ -111,7 +119,8 @@ class TreeComparer:
         trees = self.compare([kept, other])
         is_unlinked = len(trees.replicas) < 2 and other.last_zxid < kept.last_zxid
         if is_unlinked and not have_different_records(kept, other) and have_same_beginning(other, kept):
-            return list_missed_writes(other, kept)  # later transactions explain its other differences
+            # Later transactions explain its other differences.
+            return sorted({*list_missed_writes(other, kept), *self._list_unconfirmed(other, kept)})
         if trees.has_two_histories or not 0 < len(trees.differences) == trees.difference_count:
             return list_other_znodes(kept, other)
         return (
@@ -143,9 +152,25 @@ class TreeComparer:
             ordered = sorted(whole.values(), key=lambda disk: disk.covered_or_logged_zxid)
             for older, newer in product(ordered[:-1], ordered[-1:]):
                 # A fuzzy snapshot may lack a znode that was deleted after the other disk's last zxid.
-                if older.snapshot_end <= newer.last_zxid and not self._may_precede(older, newer):
+                if older.snapshot_end <= newer.last_zxid and not self._is_continued(older, newer, disks):
                     detail = f"the znodes created up to {older.covered_or_logged_zxid:#x}"
                     yield Doubt(DoubtKind.DIFFERENT_DATA, tuple(sorted({older.server, newer.server})), detail)
+
+    def _is_continued(self, older: Disk, newer: Disk, disks: Sequence[Disk]) -> bool:
+        """Return whether the trees, and the logs of ``disks``, support that one history continues the other."""
+
+        def are_replayed_together(group: Sequence[Disk]) -> bool:
+            numbered = self.number(group)
+            skipped = (
+                numbered[each.server] for each in self.compare(group).skipped if each.server in numbered
+            )
+            return {older, newer}.isdisjoint(disk.repaired or disk for disk in skipped)
+
+        if not self._may_precede(older, newer):
+            return False
+        return not self._list_unconfirmed(older, newer) or any(
+            map(are_replayed_together, (disks, [older, newer]))
+        )
 
 
 def _select_for_replay(disks: Mapping[int, Disk]) -> list[int]:

@@ -35,8 +35,7 @@ class Epochs:
             if each.is_evident
         ]
         self._states = [*lost, *(history.disk for history in histories.values())]
-        # The last epoch in which a server had a disk that it later started without.
-        self.last_with_lost_disk = max((state.epoch for state in lost), default=-1)
+        self.was_disk_lost = bool(lost)
 
     def find_last_joined(self, disks: Iterable[Disk]) -> int:
         """Return the highest ``currentEpoch`` that some server may have had."""

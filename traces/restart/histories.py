@@ -38,6 +38,7 @@ class OwnWrites:
     is_complete: bool = True
     paths: dict[str, None] = field(default_factory=dict)
     other_paths: dict[str, None] = field(default_factory=dict)  # see `ClientWrites`
+    has_undone: bool = False
 
     @property
     def all_paths(self) -> dict[str, None]:
@@ -48,6 +49,7 @@ class OwnWrites:
         self.is_complete &= other.is_complete
         self.paths |= other.paths
         self.other_paths |= other.other_paths
+        self.has_undone |= other.has_undone
 
 
 class OwnPart(NamedTuple):
@@ -56,6 +58,7 @@ class OwnPart(NamedTuple):
     spans: list[tuple[int, int]]  # the first and the last zxid of each range
     segments: list[LogSegment]
     is_logged: bool  # whether the segments have all of them
+    last_common: int  # the last zxid that both histories have, or 0
 
     def __contains__(self, zxid: object) -> bool:
         return isinstance(zxid, int) and any(first <= zxid <= last for first, last in self.spans)
@@ -126,7 +129,10 @@ class HistoryComparer:
                 is_logged &= is_whole or _count(own) == last - first + 1
                 spans.append((first, last))
                 segments += own
-        return OwnPart(spans, segments, is_logged)
+        shared = (
+            part for span in self._list_spans(holder) for part in _subtract(span.first, span.last, spans)
+        )
+        return OwnPart(spans, segments, is_logged, max((last for _, last in shared), default=0))
 
     def _locate_fork(self, one: Disk, other: Disk) -> tuple[int | None, bool]:
         """Return the first zxid that is known to stand for two transactions, and whether no earlier one can."""
@@ -177,8 +183,11 @@ class HistoryComparer:
             return dict.fromkeys(path for path in paths if _identify(own, path) != _identify(others, path))
 
         writes.paths = select_differing((*changed, *unlogged))
+        writes.has_undone = not changed.keys() <= writes.paths.keys()
         writes.other_paths = select_differing(unexplained)
-        may_miss_writes = unexplained or (writes.logged and self._may_hide_fork(holder, other))
+        # Only a record in both logs shows that two different trees mean the same transactions by their common zxids.
+        is_linked = holder.has_record(part.last_common) and other.has_record(part.last_common)
+        may_miss_writes = unexplained or (are_rivals and part.last_common and not is_linked)
         writes.is_complete &= not may_miss_writes
         return writes
 
@@ -238,6 +247,7 @@ class HistoryComparer:
             return (
                 is_established
                 and self.are_related(later, earlier)
+                and self._find_own_part(earlier, later).last_common > 0  # empty servers count epochs anew
                 and not self._may_hide_fork(later, earlier)
             )
 

@@ -91,7 +91,8 @@ class StoppedEnsemble:
         found = self.reader.read_all()
         # The paths in a redacted comparison do not fit the files.
         trees = None if trees and trees.differences and isinstance(recording, RedactedRecording) else trees
-        self.trees, self.epochs = TreeComparer(found.values(), trees), Epochs(recording, histories)
+        self.epochs = Epochs(recording, histories)
+        self.trees = TreeComparer(found.values(), trees, was_disk_lost=self.epochs.was_disk_lost)
         self.replicas = self.trees.compare(found.values())
         found = mark_gaps(found, self.replicas)
         marked = self.trees.mark_incomplete(found.values(), what_if)
@@ -203,6 +204,7 @@ class StoppedEnsemble:
             disk
             for disk in disks
             if (disk.server in holders and disk.snapshot not in self._incomplete)
+            or disk.is_sound
             or not (disk.recovery.damage or disk.recovery.lacks_transactions)
         ]
         return any(compare_logs(disks)) or any(self.trees.check(whole))

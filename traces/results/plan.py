@@ -114,6 +114,8 @@ class ClientWrites:
     """The first znodes in which the two trees differ because of these writes."""
     other_paths: tuple[str, ...] = ()
     """The first znodes in which they also differ, although no supplied file shows why."""
+    has_undone: bool = False
+    """Whether some of the counted writes went to znodes that are not in `paths`, since the trees agree on them."""
 
     def __bool__(self) -> bool:
         """Return whether there may be any."""

@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 import zabcheck
+from tests.traces.outages import emptied
 from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, write_ensemble, zxids
 from tests.traces.restart.test_fates import LATER, TAIL, add_copy, write_parts
@@ -144,6 +145,67 @@ def test_a_line_says_that_purged_logs_hide_writes(tmp_path):
     line = dict(list_plan_fields(plan))["Keep 1"]
     assert "at least 2 client writes" in line
     assert "missing logs may hide" in line
+
+
+@pytest.mark.slow
+def test_a_line_does_not_attribute_undone_writes_to_the_znodes_that_it_names(tmp_path):
+    assert (
+        "5 client writes to /new, /a, /b and others"
+        in dict(list_plan_fields(check(write_tail(tmp_path)).plan))["Keep 1"]
+    )
+
+
+@pytest.mark.slow
+def test_the_epochs_of_two_lives_do_not_show_which_served_last(tmp_path):
+    old, new = Leader(), Leader()
+    write_parts(tmp_path, old, *[(0, create_nodes(old, "/a"))] * 3)
+    new.zxid = 3 << 32
+    (tmp_path / "s2/version-2/log.100000001").unlink()
+    new.write_log(tmp_path / "s2", create_nodes(new, "/b"))
+    for sid, epoch in {1: 2, 2: 3, 3: 2}.items():
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (tmp_path / f"s{sid}/version-2" / name).write_text(str(epoch))
+    assert {name: each.served_last for name, each in index_choices(tmp_path).items()} == {
+        "1": False,
+        "2": False,
+    }
+
+
+def write_reused_epoch(folder, change, *, is_reused):
+    """Server 3 has stopped after a write to /q/a. The others have overwritten or deleted it, and purged their logs."""
+    first = create_nodes(leader := Leader(), "/q", *(["/q/a"] if change == "set" else []))
+    common = leader.zxid, dict(leader.tree)
+    first.append(
+        leader.commit(leader.set_data("/q/a", b"lost") if change == "set" else leader.create("/q/a"))
+    )
+    write_parts(folder, leader, (0,), (0,), (0, first))
+    if is_reused:
+        leader.zxid, leader.tree = common
+        leader.commit(leader.set_data("/q/a", b"other") if change == "set" else leader.create("/q/a"))
+    leader.commit(leader.set_data("/q/a", b"new") if change == "set" else leader.delete("/q/a"))
+    later = create_nodes(leader, "/q/b", "/q/c")
+    for home in (folder / "s1", folder / "s2"):
+        (home / "version-2/snapshot.0").unlink()
+        leader.write_snapshot(home, later[0])
+        leader.write_log(home, later)
+    return folder
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_reused", [True, False])
+def test_later_zxids_of_an_epoch_do_not_show_that_a_missing_znode_was_deleted(is_reused, tmp_path):
+    result = check(write_reused_epoch(tmp_path, "create", is_reused=is_reused))
+    given_up = next(each for each in result.plan.choices if each.name != "3").loss.given_up
+    assert (result.verdict, given_up.count, given_up.other_paths) == ("incomplete", 0, ("/q/a",))
+
+
+@pytest.mark.slow
+def test_an_overwritten_write_needs_a_choice_only_if_the_logs_show_a_lost_disk(tmp_path):
+    assert check(write_reused_epoch(tmp_path, "set", is_reused=True)).verdict == "holds"
+    for sid, log in emptied().items():
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    choices = index_choices(tmp_path)
+    assert (len(choices), "3" in choices) == (2, True)
 
 
 @pytest.mark.slow
