@@ -118,6 +118,22 @@ class _MessageTracker:
             step.instance.function(self._observer.proxy, *step.instance.arguments)
         finally:
             set_step_context(previous)
+        if transition.fault and not self._has_changed_an_actor(before):
+            # A fault drops a single message with `receive()`, which reads it.
+            for message in self._messages:
+                if message.ended == number:
+                    message.received = False
+
+    def _has_changed_an_actor(self, before: State) -> bool:
+        """Return whether the replayed step has changed a field that belongs to an actor, other than a channel."""
+        return any(
+            not is_same_value(old, new)
+            and not (field.cell.in_transit(old) or field.cell.in_transit(new))
+            and any(key in self._actors for key in field.path)
+            for field, old, new in zip(
+                self._evaluator.schema.fields, before, self._observer.values, strict=True
+            )
+        )
 
     def _on_channel_change(self, index: int, before: Any, after: Any, values_read: Sequence[Any]) -> None:
         """End the messages that left a channel, as received or lost, and start tracking the new ones."""

@@ -385,7 +385,8 @@ class Cell(Generic[T]):
         """Return the in-flight messages that a value of this cell holds, oldest first; none, except in a channel.
 
         Diagrams find messages through this method. A message counts as received if the step that removes it also read
-        it, and as lost otherwise. The last two keys on the cell's path are the receiver and the sender.
+        it, unless that step is a fault that changes no actor's state. Otherwise it is lost. The last two keys on the
+        cell's path are the receiver and the sender.
         """
         return ()
 

@@ -49,6 +49,11 @@ class Row:
         return f"{self.time} {self.description or self.name}".lstrip()
 
     @property
+    def is_shared(self) -> bool:
+        """Whether the row has no single actor, and so is drawn across its lanes, or across all if it has none."""
+        return self.kind == "environment" and len(self.lanes) != 1
+
+    @property
     def durable_writes(self) -> tuple[str, ...]:
         """The names of the durable fields that the row changes."""
         return tuple(change.field for change in self.changes if change.durable)

@@ -148,11 +148,14 @@ class LaneLayout:
 
 
 def _route_messages(diagram: Diagram) -> Iterator[Route]:
-    """Give each message the free slot nearest to its sender's lane. Messages without a known end are omitted."""
+    """Give each message the free slot nearest to its sender's lane.
+
+    A received message needs both ends, or it would look like one that an actor sent to itself. Others need one.
+    """
     busy_until: dict[tuple[int, int], list[int]] = defaultdict(list)  # by lane and side: each slot's last row
     for arrow in diagram.arrows:
         sender = arrow.receiver if arrow.sender is None else arrow.sender
-        if sender is None:
+        if sender is None or (arrow.received and None in (arrow.sender, arrow.receiver)):
             continue
         receiver = sender if arrow.receiver is None else arrow.receiver
         side = -1 if receiver < sender or 0 < sender == len(diagram.lanes) - 1 else 1

@@ -40,6 +40,11 @@
     return diagram.arrows.filter((arrow) => arrow.sent === number || arrow.ended === number);
   }
 
+  // Returns the rows in which a drawn message is sent and ends. Not every message is drawn.
+  function getRowsOf(node) {
+    return [node.dataset.sent, node.dataset.ended].filter(Boolean).map(Number);
+  }
+
   function createElement(tag, text, className) {
     const node = document.createElement(tag);
     if (text !== undefined) node.textContent = text;
@@ -91,12 +96,7 @@
     for (const step of steps) step.removeAttribute("aria-current");
     if (row) steps[number - 1].setAttribute("aria-current", "step");
     rows.forEach((node, i) => node.classList.toggle("chosen", i === number - 1));
-    messages.forEach((node, i) =>
-      node.classList.toggle(
-        "chosen",
-        !!row && (diagram.arrows[i].sent === number || diagram.arrows[i].ended === number),
-      ),
-    );
+    for (const node of messages) node.classList.toggle("chosen", !!row && getRowsOf(node).includes(number));
     const title = row ? `${number}  ${row.name}` : "Initial state";
     const parts = [createElement("h2", title)];
     if (row) {
@@ -228,9 +228,7 @@
     const matching = new Set(visible);
     steps.forEach((step, i) => step.classList.toggle("other", !matching.has(i + 1)));
     rows.forEach((row, i) => row.classList.toggle("other", !matching.has(i + 1)));
-    messages.forEach((node, i) =>
-      node.classList.toggle("other", !matching.has(diagram.arrows[i].sent) && !matching.has(diagram.arrows[i].ended)),
-    );
+    for (const node of messages) node.classList.toggle("other", !getRowsOf(node).some((row) => matching.has(row)));
     const total = diagram.rows.length;
     queryOne(".count").textContent =
       `${visible.length === total ? "" : `${visible.length} of `}${total} ${diagram.unit}${total === 1 ? "" : "s"}`;

@@ -40,8 +40,9 @@ _RECORDING_LEGEND = (
     "✕ violation · ● evidence for a finding · ○ related event · cylinder: disk write · dotted lane: down"
 )
 _TRACE_LEGEND = (
-    "● step · ✕ fault · ○ restart · cylinder: disk write · dotted lane: down · solid arrow: message, received in the "
-    "row where it crosses · dashed line: message lost (✕) or still in transit"
+    "● step · ✕ fault · ○ restart · cylinder: disk write · dotted lane: down · shaded band: step without a single "
+    "actor, red for a fault · solid arrow: message, received in the row where it crosses · dashed line: message "
+    "lost (✕) or still in transit"
 )
 
 

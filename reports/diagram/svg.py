@@ -208,7 +208,7 @@ class _SequenceRenderer:
             parts.append(render_text(MARGIN + 6, y + 4, str(number), "soft", anchor="end"))
             name = abbreviate(row.label, int((self._label_width - 20) / CHAR_WIDTH))
             parts.append(render_text(MARGIN + 14, y + 4, name, "fault" if row.fault else ""))
-        if row.kind == "environment" and len(row.lanes) != 1:
+        if row.is_shared:
             parts += self._render_environment_band(number, row)
         else:
             parts += [self._render_step_marker(self._lane_x(lane), y, row, number) for lane in row.lanes]
@@ -229,11 +229,13 @@ class _SequenceRenderer:
         return [f'<g class="row" data-row="{number}">{"".join(parts)}</g>']
 
     def _render_environment_band(self, number: int, row: Row) -> list[str]:
-        """Render a step of the environment as a band across the lanes that it affects."""
+        """Render a step without a single actor as a shaded band across its lanes. A line would look like a message."""
         lanes, y = row.lanes or tuple(range(self._lane_count)), self._row_y(number)
-        css_class = "band fault" if row.fault else "band"
+        css_class = "shared faulty" if row.fault else "shared"
         left, right = self._lane_x(min(lanes)), self._lane_x(max(lanes))
-        band = render_element("line", css_class, x1=left - 16, y1=y, x2=right + 16, y2=y)
+        band = render_element(
+            "rect", css_class, x=left - 16, y=y - 8, width=right - left + 32, height=16, rx=8
+        )
         if any(route.last_row == number for route in self._layout.routes):
             return [band]  # the step's name would cover the message labels
         max_length = int((right - left) / CHAR_WIDTH) or 8

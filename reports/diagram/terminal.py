@@ -25,7 +25,10 @@ def print_diagram(console: Console, diagram: Diagram) -> None:
     """Print a legend and ``diagram``, fitted to the console's width."""
     fault = "fault" if diagram.is_model_trace else "violation"
     step = "step" if diagram.is_model_trace else "event"
-    print_heading(console, "Diagram", f"● {step}  ✕ {fault}  ◆ disk write  ┊ down  ╳ lost message")
+    legend = f"● {step}  ✕ {fault}  ◆ disk write  ┊ down  ╳ lost message"
+    if diagram.lanes and any(row.is_shared for row in diagram.rows):
+        legend += f"  ░ {step} without a single actor"
+    print_heading(console, "Diagram", legend)
     for line in _TextRenderer(diagram, console.width).render():
         print_truncated(console, line)
 
@@ -80,9 +83,9 @@ class _TextRenderer:
             if arrow.ended == number and arrow.received and None not in (arrow.sender, arrow.receiver)
         ]
         cells = self._draw_lifelines(row)
-        if row.kind == "environment" and len(row.lanes) != 1:
+        if row.is_shared:
             self._draw_environment_band(cells, row)
-        for lane in row.lanes if row.kind != "environment" or len(row.lanes) == 1 else ():
+        for lane in row.lanes if not row.is_shared else ():
             cells[lane * self._lane_width] = "✕" if row.fault else "◆" if row.durable_writes else "●"
         if arrived:
             self._draw_arrow(cells, arrived[0])
@@ -109,8 +112,8 @@ class _TextRenderer:
     def _draw_environment_band(self, cells: list[str], row: Row) -> None:
         lanes = row.lanes or range(len(self._diagram.lanes))
         for column in range(min(lanes) * self._lane_width, max(lanes) * self._lane_width + 1):
-            cells[column] = "╌"
-        for lane in lanes:
+            cells[column] = "░"
+        for lane in lanes if row.fault else row.lanes:
             cells[lane * self._lane_width] = "✕" if row.fault else "●"
 
     def _draw_arrow(self, cells: list[str], arrow: Arrow) -> None:
