@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import inspect
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import is_dataclass
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
@@ -121,6 +122,8 @@ class Model(Generic[C]):
         """If true, the result of a shipped model does not warn that most transitions never fired."""
         self.locate_violation: Callable[[Any, str, Collection[str]], Iterable[str]] = lambda *_: ()
         """Maps a violating state, the property's name and its rendered arguments to `Trace.source_lines`."""
+        self.use_own_modules: Callable[[], AbstractContextManager[None]] = nullcontext
+        """Returns a context in which imports find the modules beside the model's file. The model loader sets it."""
         self.outcome_field = ""
         """A plain field at the root of the state. `CheckResult.outcomes` has its values in all reached states."""
         self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 from zabcheck.checker.diagnostics import abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Container, Iterable, Mapping
 
     from zabcheck.checker.dsl.declarations import Instance, Property
+    from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Problem, SearchStats
     from zabcheck.checker.result import CheckResult, RemarkKind
 
@@ -94,6 +95,11 @@ def describe_coverage(problem: Problem, stats: SearchStats, prop: Property) -> C
     if "revision" in unmet:  # the model's revision predates the goal
         return None
     return CoverageGoal(goal.name, goal.sentence, goal.name in stats.hits, unmet)
+
+
+def list_main_guarantees(model: Model[Any]) -> Collection[str]:
+    """Return the guarantees that a model declares, directly or by labels. If it declares none, all properties count."""
+    return model.guarantees or model.glossary.labels.keys() & model.properties.keys() or model.properties
 
 
 def select_prominent(result: CheckResult, main: Container[str], chosen: Collection[str]) -> tuple[str, ...]:

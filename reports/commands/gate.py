@@ -91,6 +91,10 @@ class GateResult:
         return tuple(dict.fromkeys((*warnings, *map(Caveat.parse, self.caveats))))
 
     @property
+    def warnings(self) -> tuple[str, ...]:
+        return tuple(caveat.text for caveat in self.shown_caveats if caveat.label == "Warning")
+
+    @property
     def reason_with_hint(self) -> str:
         return f"{self.reason} ({self.hint})" if self.hint else self.reason
 
@@ -100,11 +104,15 @@ class GateResult:
 
     @property
     def caveat(self) -> str:
-        """The suffix that names the vacuous and undecided properties, or a recording's unchecked guarantees."""
+        """The suffix that names the vacuous and undecided properties, or a recording's unchecked guarantees.
+
+        For a pass, it also points to any warning.
+        """
         groups = {"vacuous": self.vacuous, "undecided": self.undecided, "unchecked": self.unchecked}
-        return "".join(
-            f" ({word}: {format_names(names, self.labels)})" for word, names in groups.items() if names
-        )
+        notes = [f"{word}: {format_names(names, self.labels)}" for word, names in groups.items() if names]
+        if self.status == "passed" and self.warnings:
+            notes.append("with a warning")
+        return "".join(f" ({note})" for note in notes)
 
 
 NOT_RUN = GateResult("undecided", "the gate was interrupted")
@@ -179,6 +187,7 @@ def summarize_gate(
         "vacuous": sum(bool(result.vacuous) for result in passed),
         "with undecided properties": sum(bool(result.undecided) for result in passed),
         "with unchecked guarantees": sum(bool(result.unchecked) for result in passed),
+        "with a warning": sum(bool(result.warnings) for result in passed),
     }
     caveat = ", ".join(f"{count:,} {words}" for words, count in weak_passes.items() if count)
     explained = sum(entry.result.status != "passed" and bool(entry.result.explanation) for entry in entries)
@@ -190,7 +199,7 @@ def summarize_gate(
         print_body=lambda console: _print_cases(console, entries, verbose=False),
         caveats=(Field("Report", evidence_page),) if evidence_page else (),
         next_commands=(("Details", verbose_command),) if is_shortened else (),
-        warnings=tuple(dict.fromkeys(text for entry in entries for text in entry.result.model_warnings)),
+        warnings=tuple(dict.fromkeys(text for entry in entries for text in entry.result.warnings)),
     )
 
 

@@ -48,17 +48,19 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
     headline = format_trace_headline(outcome)
     if not any(event.at and event.at in headline for finding in outcome.findings for event in finding.events):
         headline = f"{' '.join(names)}: {headline}"
+    warnings = (*outcome.assumptions, *outcome.warnings)
+    labelled = (*outcome.not_covered, *outcome.warnings)
     return Summary(
         get_first_word(outcome),
         sanitize_line(headline),
         details=(*_describe_findings(outcome), *describe_match(outcome)),
         print_body=partial(_show_steps, outcome=outcome, verbose=verbose) if outcome.findings else None,
         caveats=(
-            *label_warnings(outcome.assumptions),
+            *label_warnings(warnings),
             *(Field("Not covered", text) for text in outcome.not_covered),
-            *(Field("Note", remark) for remark in outcome.remarks if remark not in outcome.not_covered),
+            *(Field("Note", remark) for remark in outcome.remarks if remark not in labelled),
         ),
-        warnings=outcome.assumptions,
+        warnings=warnings,
         statistics=Field(
             "Searched", f"{format_count(outcome.match.states, 'state')}, {format_duration(outcome.seconds)}"
         ),
@@ -120,7 +122,7 @@ def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage
     headline = sanitize_line(format_trace_headline(outcome))
     facts = tuple(
         sanitize_line(str(field))
-        for field in (*describe_match(outcome), *label_warnings(outcome.assumptions))
+        for field in (*describe_match(outcome), *label_warnings((*outcome.assumptions, *outcome.warnings)))
     )
     return replace(
         page,

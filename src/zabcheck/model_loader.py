@@ -7,6 +7,8 @@ import re
 import sys
 import traceback
 from collections.abc import Callable
+from contextlib import contextmanager
+from functools import cache, partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import find_spec
@@ -14,14 +16,17 @@ from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.model import Model
+from zabcheck.checker.dsl.class_names import is_shipped_module
+from zabcheck.checker.dsl.model import Model, has_user_code
 from zabcheck.checker.dsl.model_exceptions import describe_exception, is_control_flow
 from zabcheck.checker.errors import CheckerError, UsageError, locate_function
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 from zabcheck.model import COMPONENTS, MODEL_NAMES, shipped
+from zabcheck.model_imports import ModelImports
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
     from types import CodeType
 
 ModelSource = str | Path | ModuleType | Callable[..., object] | Model[Any]
@@ -63,13 +68,18 @@ def load_model(source: ModelSource) -> Model[Any]:
     """Return the model for a name, a path, a module, a kazoo function ``(client, me)``, or a `Model`.
 
     Raises:
-        UsageError: an unknown name, an unreadable file, or a file that does not define exactly one model.
+        UsageError: an unknown name, an unreadable file, a file that does not define exactly one model, or an object
+            whose module has imported another directory's module in place of the one beside it.
     """
     if isinstance(source, Model):
+        declarations = (*source.transitions.values(), *source.properties.values())
+        _require_own_modules(*(getattr(each.function, "__globals__", {}) for each in declarations))
         return source
     if isinstance(source, ModuleType):
+        _require_own_modules(vars(source))
         return find_model_in_module(source, source.__file__ or source.__name__)
     if isinstance(source, FunctionType):
+        _require_own_modules(source.__globals__)
         return build_client_model(source)
     argument = resolve_dotted_name(str(source))
     if is_model_path(argument):
@@ -77,6 +87,33 @@ def load_model(source: ModelSource) -> Model[Any]:
     if argument not in (*MODEL_NAMES, *COMPONENTS):
         raise UsageError(f"unknown model '{argument}'", hint=_suggest_model(argument))
     return shipped(argument)
+
+
+def _require_own_modules(*namespaces: dict[str, Any]) -> None:
+    """Refuse the modules with these globals if the program imported them, and their sibling modules are shadowed."""
+    if any(_CODE_ATTRIBUTE in namespace for namespace in namespaces):
+        return
+    for name, path in {each.get("__name__", ""): each.get("__file__") for each in namespaces}.items():
+        if isinstance(path, str) and not is_shipped_module(name):
+            file = Path(path).absolute()
+            depth = name.count(".") + (file.name == "__init__.py")
+            if depth < len(file.parents):
+                ModelImports(file, name, file.parents[depth]).require_own_modules()
+
+
+def list_hidden_files(source: object, *directories: Path, base: Path = Path()) -> tuple[str, ...]:
+    """If ``source`` names a built-in model, return a warning for each Python file of that name in the directories.
+
+    ``base`` is the directory at which the path of a model starts.
+    """
+    name = str(source) if isinstance(source, (str, Path)) else ""
+    if name not in (*MODEL_NAMES, *COMPONENTS):
+        return ()
+    files = (directory / f"{stem}.py" for directory in directories for stem in (name, name.replace("-", "_")))
+    return tuple(
+        f"'{name}' is the built-in model, and not the file {path}; to use that file, give '{path}' as the model"
+        for path in dict.fromkeys(os.path.relpath(file, base) for file in files if os.path.isfile(file))  # noqa: PTH113 - never raises
+    )
 
 
 def _suggest_model(name: str) -> str:
@@ -94,10 +131,22 @@ def _suggest_model(name: str) -> str:
 def load_model_file(path: Path) -> Model[Any]:
     """Import a Python file and return its model or, for ``FILE:NAME``, the model of that kazoo client function."""
     file = strip_function_name(str(path))
-    module = _import_file(file)
-    if file == path:
-        return find_model_in_module(module, f"{path}:1")
-    return build_client_model(_get_client_function(module, file, str(path).rpartition(":")[2]))
+    with _import_file(file) as (module, imports):
+        if file == path:
+            model = find_model_in_module(module, f"{path}:1")
+        else:
+            model = build_client_model(_get_client_function(module, file, str(path).rpartition(":")[2]))
+    is_built_in = model.name in (*MODEL_NAMES, *COMPONENTS) and not has_user_code(model)
+    if not (is_built_in and model is shipped(model.name)):
+        model.use_own_modules = partial(_use_own_modules, module, imports)
+    return model
+
+
+@contextmanager
+def _use_own_modules(module: ModuleType, imports: ModelImports) -> Iterator[None]:
+    with imports.activate():
+        sys.modules[module.__name__] = module  # another file of the same name may have been loaded since
+        yield
 
 
 def load_client_function(source: str) -> FunctionType | None:
@@ -106,10 +155,10 @@ def load_client_function(source: str) -> FunctionType | None:
     if not is_model_path(argument):
         return None
     file = strip_function_name(argument)
-    module = _import_file(file)
-    if file != Path(argument):
-        return _get_client_function(module, file, argument.rpartition(":")[2])
-    functions = list(find_client_functions(module).values())
+    with _import_file(file) as (module, _):
+        if file != Path(argument):
+            return _get_client_function(module, file, argument.rpartition(":")[2])
+        functions = list(find_client_functions(module).values())
     has_model = any(isinstance(value, Model) for value in vars(module).values())
     return functions[0] if len(functions) == 1 and not has_model else None
 
@@ -186,28 +235,48 @@ def find_model_in_module(module: ModuleType, location: str) -> Model[Any]:
 _CODE_ATTRIBUTE = "__zabcheck_code__"
 
 
-def _import_file(path: Path) -> ModuleType:
-    """Execute ``path`` as a module of its package or, if it has none, with its directory on ``sys.path``."""
+_get_imports = cache(ModelImports)
+
+
+@contextmanager
+def _import_file(path: Path) -> Iterator[tuple[ModuleType, ModelImports]]:
+    """Import ``path`` as a module of its package, if it has one. Yield the module and its active imports."""
     code = _compile_file(path)
     file = Path(os.path.abspath(path))  # noqa: PTH100 - normalizes ".." without resolving symbolic links
     packages = _find_parent_packages(file)
     name = ".".join((*packages, file.stem)) if packages else f"zabcheck_user_model_{file.stem}"
-    directories = [str(file.parents[len(packages)]), str(file.parent)]
-    sys.path[:] = [directories[0], *sys.path, directories[1], str(Path.cwd())]
+    imports = _get_imports(file, name, file.parents[len(packages)])
+    with imports.activate(is_loading=True):
+        if imports.forget_edited_modules() and not packages:
+            sys.modules.pop(name, None)
+        module = _execute(code, name, path, file)
+        imports.adopt_added_directories()
+        imports.require_own_modules()
+        yield module, imports
+
+
+def _execute(code: CodeType, name: str, path: Path, file: Path) -> ModuleType:
+    """Return the module ``name`` with this ``code``. ``path`` is the user's spelling of the absolute ``file``."""
+    package = name.rpartition(".")[0]
     # Python takes bytecode as current after an edit that keeps the size and falls within the same second.
     dont_write_bytecode, sys.dont_write_bytecode = sys.dont_write_bytecode, True
     try:
-        if packages:
-            _import_parent_package(".".join(packages), file)
+        if package:
+            _import_parent_package(package, file)
         loaded = sys.modules.get(name)
-        is_same = loaded is not None and loaded.__file__ in (str(path), str(file))
+        # Equal relative paths are different files after a change of the working directory.
+        is_same = (
+            loaded is not None
+            and loaded.__file__ in (str(path), str(file))
+            and getattr(getattr(loaded.__spec__, "loader", None), "path", str(file)) == str(file)
+        )
         is_imported = loaded is not None and getattr(loaded.__spec__, "has_location", False)
         if loaded and is_same and (is_imported or vars(loaded).get(_CODE_ATTRIBUTE) == code):
             return loaded  # reuse the module, so that its classes keep their identity
         module = ModuleType(name)
         # Without a loader, Python 3.15 warns about each traceback through the module.
         module.__spec__ = ModuleSpec(name, SourceFileLoader(name, str(file)))
-        module.__file__, module.__package__ = str(path), ".".join(packages)
+        module.__file__, module.__package__ = str(path), package
         sys.modules[name] = module  # dataclasses look their module up
         exec(code, vars(module))  # noqa: S102 - running the user's model is the point
     except CheckerError:
@@ -221,9 +290,6 @@ def _import_file(path: Path) -> ModuleType:
         ) from error
     finally:
         sys.dont_write_bytecode = dont_write_bytecode
-        sys.path.remove(directories[0])
-        # Keep the directory for imports inside functions, but last, so that it shadows no other module.
-        sys.path.append(directories[0])
     vars(module)[_CODE_ATTRIBUTE] = code
     return module
 

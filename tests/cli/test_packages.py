@@ -131,6 +131,17 @@ def test_import_error_names_its_line(zabcheck, tmp_path: Path, golden_error) -> 
     golden_error(zabcheck("check", write_package(tmp_path, "from .nowhere")))
 
 
-def test_rejects_two_packages_of_the_same_name(zabcheck, tmp_path: Path, golden_error) -> None:
-    assert zabcheck("check", write_package(tmp_path / "one"), "--quiet").status == 0
-    golden_error(zabcheck("check", write_package(tmp_path / "other")))
+def test_loads_two_packages_of_the_same_name(zabcheck, tmp_path: Path) -> None:
+    one, other = write_package(tmp_path / "one"), write_package(tmp_path / "other")
+    other.with_name("nodes.py").write_text(NODE.replace("= 0", "= 4"))
+    assert zabcheck("check", one, "--property", "three", "--quiet").status == 0
+    assert zabcheck("check", other, "--property", "three", "--quiet").status == 1
+
+
+def test_rejects_a_package_with_the_name_of_a_standard_one(zabcheck, tmp_path: Path) -> None:
+    (tmp_path / "json").mkdir()
+    (tmp_path / "json/__init__.py").touch()
+    (tmp_path / "json/model.py").touch()
+    outcome = zabcheck("check", tmp_path / "json/model.py")
+    assert outcome.status == 2
+    assert "the model's package 'json' is shadowed by another module" in outcome.err

@@ -40,7 +40,8 @@ def test_plugin_defers_its_imports(pytester: pytest.Pytester) -> None:
 
         def test_nothing_of_it_is_loaded():
             loaded = {name for name in sys.modules if name.startswith("zabcheck")}
-            assert loaded == {"zabcheck", "zabcheck.testing", "zabcheck.testing.plugin", "zabcheck._import_hook"}
+            hooks = {"zabcheck._import_hook", "zabcheck.truth_tests"}
+            assert loaded == {"zabcheck", "zabcheck.testing", "zabcheck.testing.plugin", *hooks}
         """
     )
     run(pytester).assert_outcomes(passed=1)

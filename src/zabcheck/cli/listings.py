@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
+from zabcheck.cli.options import load_model_argument
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
 from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES
 from zabcheck.model_loader import load_model
@@ -39,7 +40,7 @@ def run_models(arguments: Sequence[str]) -> int:
     args = parser.parse(arguments)
     writer = ReportWriter(args)
     if args.model:
-        model = load_model(args.model)
+        model = load_model_argument(args.model)
         title = f"{model.name}: {model.sentence}"
         writer.write_and_show(
             _describe_model(model), lambda console: _show_model(console, model), names=(title,)
@@ -97,7 +98,7 @@ def _run_listing(
     add_json_option(parser)
     args = parser.parse(arguments)
     writer = ReportWriter(args)
-    model = load_model(args.model)
+    model = load_model_argument(args.model)
     records = describe(model)
     entries = [make_entry(record) for record in records] or [
         (f"model '{model.name}' has no {command}", "", ())

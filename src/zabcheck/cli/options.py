@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
-from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck import api
@@ -14,7 +14,7 @@ from zabcheck.cli.bundled import announce_bundled
 from zabcheck.cli.exit_status import print_stderr, redraw_status_line
 from zabcheck.cli.limits import run_phase
 from zabcheck.model import COMPONENTS, MODEL_NAMES
-from zabcheck.model_loader import load_model
+from zabcheck.model_loader import list_hidden_files, load_model
 from zabcheck.option_parsing import parse_search_options
 
 if TYPE_CHECKING:
@@ -68,7 +68,11 @@ def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     scope, options = get_scope_overrides(args), parse_search_options(vars(args))
     if api.reads_recording(model) and scope.get("recording"):
         announce_bundled([str(scope["recording"])])
-    prepare = partial(api.prepare_query, model, scope, options, args.variant)
+
+    def prepare() -> Query:
+        query = api.prepare_query(model, scope, options, args.variant)
+        return query.with_warnings(getattr(args, "model_warnings", ()))
+
     if not (api.reads_recording(model) and scope.get("jars")):
         return run_phase("applying the bounds", prepare)
     from zabcheck.cli.signals import InterruptHandler
@@ -85,6 +89,13 @@ def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
         redraw_status_line("")
 
 
+def load_model_argument(word: str) -> Model[Any]:
+    """Load a model for a command that has no query, and warn on standard error if its name hides a file."""
+    for warning in list_hidden_files(word, Path()):
+        print_stderr(f"zabcheck: warning: {warning}")
+    return load_model(word)
+
+
 def add_model_file_option(parser: CommandParser) -> None:
     """Add ``--model FILE``, which locates the user-defined model that produced a stored result."""
     add_option(parser, "--model FILE", "the Python file of the model, if it is not a built-in one", dest="of")
@@ -93,7 +104,7 @@ def add_model_file_option(parser: CommandParser) -> None:
 def load_result_model(file: str, name: str, path: str | None, *, builtin: bool | None = None) -> Model[Any]:
     """Load the model ``name`` that produced the result in ``file``: from ``path`` if given, else the built-in one."""
     if path is not None:
-        model = run_phase("loading the model", lambda: load_model(path))
+        model = run_phase("loading the model", lambda: load_model_argument(path))
         if model.name != name:
             raise UsageError(
                 f"--model: '{path}' defines model '{model.name}', but the result is for model '{name}'"

@@ -30,6 +30,7 @@ HEADER = f"""\
 {TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
 
 # A check that expects "holds" fails if its bounds never exercise a guarantee.
+# In your own models, every property counts as one.
 {VACUOUS_KEY} = true
 """
 

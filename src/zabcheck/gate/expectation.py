@@ -99,6 +99,9 @@ class Expectation:
             return self._evaluate_bug(result)
         if self.command == "simulate" and result["has_finished_walks"]:
             return self._evaluate_walks(result)
+        is_strict_sample = self.command == "simulate" and self._rejects_vacuous and result["walks"]
+        if is_strict_sample and set(result["properties"].values()) <= {"not checked"}:
+            return "failed", "no property was checked"
         if self.command == "validate" and not self._expects_violation:
             return self._evaluate_overall_status(result)
         verdict, aliases = result["verdict"], result.get("property_aliases") or {}

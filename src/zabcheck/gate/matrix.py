@@ -17,6 +17,7 @@ from zabcheck.cli.checking import check, simulate
 from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
+from zabcheck.cli.validation.model_trace import find_model_option
 from zabcheck.gate.build_table import list_build_commands
 from zabcheck.gate.config import VACUOUS_KEY, expand_pattern
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, NO_VIOLATION, Expectation, parse_expectation
@@ -66,6 +67,16 @@ class GateCheck:
     @property
     def title(self) -> str:
         return " ".join(self.display_arguments)
+
+    @property
+    def model(self) -> str | None:
+        """The argument that selects the model, if the command has one."""
+        if self.command[0] == "validate":
+            return find_model_option(self.command)
+        has_model = (
+            self.command[0] != "bugs" and len(self.command) > 1 and not self.command[1].startswith("-")
+        )
+        return self.command[1] if has_model else None
 
     def format_limit_options(self, allocation: ResourceAllocation) -> tuple[str, ...]:
         """Return the options that limit the command to its allocated workers and memory."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -14,7 +14,13 @@ from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.stored_query import StoredQuery
 from zabcheck.model import RESTART_INPUTS
-from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_loader import (
+    ModelSource,
+    is_model_path,
+    list_hidden_files,
+    load_model,
+    resolve_dotted_name,
+)
 from zabcheck.option_parsing import (
     REPORTING_OPTIONS,
     SEARCH_OPTIONS,
@@ -26,8 +32,9 @@ from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.reports.regression_test import has_varied_scope
-from zabcheck.testing.failures import fail_on_checker_error, fail_test
-from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats
+from zabcheck.testing.check_use import CheckUse
+from zabcheck.testing.failures import fail_on_checker_error, fail_test, locate_assertion
+from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats, record_warnings
 from zabcheck.testing.schedule import Schedule
 from zabcheck.testing.state_merging import describe_missing_merging
 from zabcheck.traces.ingest.bundled import refers_to_bundled
@@ -39,6 +46,9 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult
 
+_DESCRIPTION = frozenset({"model", "scope", "words", "word", "item"})
+_ASSERTIONS = frozenset({"holds", "violated_by", "reaches", "along"})
+
 
 class CheckFixture:
     """The value of the ``zabcheck`` fixture. Call it with a model and options to get `ModelAssertions`."""
@@ -46,6 +56,8 @@ class CheckFixture:
     def __init__(self, folder: Path, item: pytest.Item) -> None:
         self._folder = folder
         self._item = item
+        self.uses: list[CheckUse] = []
+        """One for each check that the fixture has built."""
 
     def __call__(self, model: ModelSource, **options: Any) -> ModelAssertions:
         """Prepare the query that ``zabcheck check`` would run with the same options.
@@ -79,7 +91,22 @@ class CheckFixture:
             model_argument = model if isinstance(model, str) else ""
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))
-            return ModelAssertions(loaded, scope, options, self._item, model_argument)
+            warnings = list_hidden_files(model, self._folder, Path(), base=self._folder)
+            self.uses.append(use := CheckUse(locate_assertion()))
+            return ModelAssertions(loaded, scope, options, self._item, model_argument, warnings, use)
+
+    def require_each_run(self, start: int) -> None:
+        """Fail the test if it has not used one of the checks from the index ``start`` on."""
+        for use in self.uses[start:]:
+            if not use.is_used:
+                use.fail()
+
+    def require_some_run(self) -> None:
+        """Fail the test if it has abandoned a check, or used none. Another fixture may offer it several."""
+        uses_none = not any(use.is_used for use in self.uses)
+        for use in self.uses:
+            if uses_none or use.is_abandoned:
+                use.fail()
 
 
 @dataclass(frozen=True)
@@ -93,6 +120,17 @@ class ModelAssertions:
     item: pytest.Item
     word: str = ""
     """The model's command-line argument; empty if the model was passed as an object."""
+    _warnings: tuple[str, ...] = field(default=(), repr=False, compare=False)
+    _use: CheckUse = field(default_factory=CheckUse, repr=False, compare=False)
+
+    if not TYPE_CHECKING:  # type checkers would accept any attribute
+
+        def __getattribute__(self, name: str) -> Any:
+            if name in _DESCRIPTION:
+                self._use.is_read = True
+            elif name in _ASSERTIONS:
+                self._use.is_announced = True
+            return object.__getattribute__(self, name)
 
     def holds(self) -> CheckResult:
         """Assert that every selected property (by default all) holds in the whole scope."""
@@ -120,8 +158,25 @@ class ModelAssertions:
 
         With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
         """
-        with fail_on_checker_error():
-            return Schedule(self._build_query(), steps, initial, self.item, self._restrict_to, search=search)
+        try:
+            with fail_on_checker_error(), self.model.use_own_modules():
+                query = self._build_query()
+                return Schedule(
+                    query,
+                    steps,
+                    initial,
+                    self.item,
+                    self._restrict_to,
+                    search=search,
+                    on_replay=self._start_run,
+                )
+        except BaseException:
+            self._use.has_run = True  # the test may expect the error
+            raise
+
+    def _start_run(self) -> None:
+        self._use.has_run = True
+        record_warnings(self.item, self._warnings)
 
     def _restrict_to(self, name: str) -> ModelAssertions:
         """Return the same query, restricted to the property ``name``."""
@@ -140,9 +195,10 @@ class ModelAssertions:
         properties = (*as_tuple(words.get("property")), *properties)
         options = parse_search_options(words | {"property": properties, "witness": witness})
         stored = StoredQuery(self.scope, variants, _is_earlier_generated_test(self.item), is_editable=True)
-        return restore_query(self.model, stored, None, options)
+        return restore_query(self.model, stored, None, options).with_warnings(self._warnings)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
+        self._start_run()
         with fail_on_checker_error():
             query = self._build_query(*properties, witness=witness)
             if warning := describe_missing_merging(self.model.scope.__module__):

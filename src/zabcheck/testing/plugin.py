@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import inspect
 from typing import TYPE_CHECKING
 
 import pytest
 
+from zabcheck import truth_tests
+
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Generator, Iterable, Iterator
 
     from zabcheck.checker.result import CheckResult
     from zabcheck.testing.check_fixture import CheckFixture
@@ -18,10 +21,14 @@ RECORDINGS_MARKER = "recordings"
 # Caveats are user properties, because Python's warnings would fail a suite that runs with ``-W error``.
 CAVEAT_PROPERTY = "caveat"
 MERGING_WARNING_PROPERTY = "merging_warning"
+TRUTH_WARNING_PROPERTY = "truth_warning"
 # These repeat some caveats, for programs that read pytest's JUnit XML.
 COPY_WARNING_PROPERTY = "copy_warning"
 RESTART_RISK_PROPERTY = "restart_risk"
 NOT_COVERED_PROPERTY = "not_covered"
+
+_FIXTURES = pytest.StashKey[dict[str, "CheckFixture"]]()  # of a test, by name
+_HAS_PASSED = pytest.StashKey[bool]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -45,14 +52,44 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("recording", paths, indirect=True, ids=[path.name for path in paths])
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+    """Give the test a warning if it or its fixtures take the truth of a result that did not pass."""
+    truth_tests.listeners.append(lambda text: _add_properties(item, [(TRUTH_WARNING_PROPERTY, text)]))
+    try:
+        return (yield)
+    finally:
+        truth_tests.listeners.pop()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Fail a test that would pass although it has built a check and not run it.
+
+    The checks of other fixtures wait for the teardown, because these fixtures may still run them.
+    """
+    fixtures = item.stash.get(_FIXTURES, {})
+    built_in_setup = {name: len(fixture.uses) for name, fixture in fixtures.items()}
+    yield
+    for name, count in built_in_setup.items():
+        if isinstance(item, pytest.Function) and name in inspect.signature(item.function).parameters:
+            fixtures[name].require_each_run(start=count)
+    item.stash[_HAS_PASSED] = True
+
+
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
     """List the caveats of all tests, whatever their outcome."""
-    if tests_by_text := _collect_tests(terminalreporter, MERGING_WARNING_PROPERTY, CAVEAT_PROPERTY):
+    slips = _collect_tests(terminalreporter, TRUTH_WARNING_PROPERTY)
+    caveats = _collect_tests(terminalreporter, MERGING_WARNING_PROPERTY, CAVEAT_PROPERTY)
+    if slips or caveats:
         from zabcheck.checker.diagnostics import abbreviate_names  # noqa: PLC0415 - only where it is used
         from zabcheck.reports.text.job_log import escape_line  # noqa: PLC0415 - as above
 
         terminalreporter.section("zabcheck warnings", yellow=True)
-        for text, tests in tests_by_text.items():
+        for text, tests in slips.items():
+            for test in tests:  # each needs a correction, so none is left out
+                terminalreporter.line(escape_line(f"{test}: Warning: {text}"))
+        for text, tests in caveats.items():
             terminalreporter.line(escape_line(f"{abbreviate_names(list(tests))}: {text}"))
 
 
@@ -75,29 +112,44 @@ def record_caveats(item: pytest.Item, result: CheckResult | Outcome) -> None:
         NOT_COVERED_PROPERTY: result.not_covered,
         "vacuous": [", ".join(getattr(result, "vacuous", ()))],
     }
-    entries = ((name, str(value)) for name in values for value in values[name] if value)
+    _add_properties(item, ((name, str(value)) for name in values for value in values[name] if value))
+
+
+def record_warnings(item: pytest.Item, warnings: Iterable[str]) -> None:
+    """Attach warnings to the test, like those among the caveats of a result."""
+    _add_properties(item, ((CAVEAT_PROPERTY, f"Warning: {text}") for text in warnings))
+
+
+def _add_properties(item: pytest.Item, entries: Iterable[tuple[str, str]]) -> None:
     item.user_properties += [entry for entry in entries if entry not in item.user_properties]
 
 
 @pytest.fixture
-def zabcheck(request: pytest.FixtureRequest) -> CheckFixture:
+def zabcheck(request: pytest.FixtureRequest) -> Iterator[CheckFixture]:
     """Check a model: ``zabcheck("zab", servers=3).holds()``."""
-    return _create_check(request)
+    yield from _provide_check(request)
 
 
 @pytest.fixture
-def check(request: pytest.FixtureRequest) -> object:
+def check(request: pytest.FixtureRequest) -> Iterator[object]:
     """Alias of the fixture ``zabcheck``, unless pytest-check, which uses this name, is active."""
     if request.config.pluginmanager.has_plugin("check"):
         # Plugins load in directory order. Delegate, so that the order does not decide which fixture a test gets.
-        return request.getfixturevalue("check")
-    return _create_check(request)
+        yield request.getfixturevalue("check")
+    else:
+        yield from _provide_check(request)
 
 
-def _create_check(request: pytest.FixtureRequest) -> CheckFixture:
+def _provide_check(request: pytest.FixtureRequest) -> Iterator[CheckFixture]:
     from zabcheck.testing.check_fixture import CheckFixture  # noqa: PLC0415 - only where it is used
 
-    return CheckFixture(request.path.parent, request.node)
+    fixture, stash = CheckFixture(request.path.parent, request.node), request.node.stash
+    stash.setdefault(_FIXTURES, {})[request.fixturename] = fixture
+    stash[_HAS_PASSED] = False
+    yield fixture
+    del stash[_FIXTURES][request.fixturename]
+    if stash[_HAS_PASSED]:
+        fixture.require_some_run()
 
 
 @pytest.fixture

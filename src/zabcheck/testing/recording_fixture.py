@@ -14,14 +14,14 @@ import pytest
 
 from zabcheck.api import validate
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_loader import is_model_path, list_hidden_files, load_model, resolve_dotted_name
 from zabcheck.option_parsing import as_tuple, parse_limits, require_known_options
 from zabcheck.reports.ci_formats.suite import describe_problems
 from zabcheck.reports.commands.validate_suite import build_validation_suite
 from zabcheck.reports.text.recovery import list_restart_risks
 from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
-from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_caveats
+from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_caveats, record_warnings
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -86,6 +86,8 @@ class RecordingFixture:
             name = resolve_dotted_name(str(source), self._folder)
             source = self._folder / name if is_model_path(name) else name
         model = load_model(source)
+        if self._item:
+            record_warnings(self._item, list_hidden_files(source, self._folder, Path(), base=self._folder))
         bounds = [field.name for field in dataclasses.fields(model.scope)]
         require_known_options(options, (*MODEL_OPTIONS, *bounds))
         return validate(

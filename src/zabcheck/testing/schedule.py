@@ -42,7 +42,9 @@ class Schedule:
         restrict_to: Callable[[str], _SearchAssertions],
         *,
         search: bool = False,
+        on_replay: Callable[[], None] = lambda: None,
     ) -> None:
+        self._on_replay = on_replay
         self._restrict_to = restrict_to
         self._search = search or bool(query.doubt)
         self._query = query
@@ -95,7 +97,8 @@ class Schedule:
 
     def _replay(self, name: str) -> tuple[PropertyStatus | None, int, str]:
         """Return the first status that violates or reaches ``name``, if any, the steps taken, and why it stopped."""
-        with fail_on_checker_error():
+        self._on_replay()
+        with fail_on_checker_error(), self._query.model.use_own_modules():
             return restart_on_dict_order(lambda: self._replay_with(self._build_stepper(name), name))
 
     def _build_stepper(self, name: str) -> Stepper:

@@ -77,6 +77,8 @@ def _predict_walks(trial, result, *, is_strict):
     answer = trial.answer
     if result.verdict == "violated":
         return "failed"
+    if is_strict and set(answer.verdicts) <= set(answer.list_with_verdict("not checked")):
+        return "failed"
     if set(answer.verdicts) <= {*answer.list_names("goal"), *answer.list_with_verdict("not checked")}:
         return "undecided"
     if not result.walks.steps:

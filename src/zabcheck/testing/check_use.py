@@ -1,0 +1,37 @@
+"""Tracks what a test does with a check, so that it cannot pass by forgetting to run one."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NoReturn
+
+import pytest
+
+from zabcheck.reports.text.job_log import escape_lines
+
+
+@dataclass
+class CheckUse:
+    """The use of one check that the ``zabcheck`` fixture has built."""
+
+    where: str = ""  # ``file:line`` of the call that built the check
+    is_read: bool = False  # the test read the check's description, such as its model
+    is_announced: bool = False  # the test looked up an assertion, such as `holds`
+    has_run: bool = False  # a search or a replay started, or the attempt raised an error
+
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether an assertion was looked up, but none was run."""
+        return self.is_announced and not self.has_run
+
+    @property
+    def is_used(self) -> bool:
+        return self.has_run or (self.is_read and not self.is_announced)
+
+    def fail(self) -> NoReturn:
+        """Fail the test because the check has not run."""
+        message = (
+            f"{self.where}: this check was built, but never run\n"
+            "hint: call an assertion on it, such as `.holds()` or `.along(...).keeps(P)`"
+        )
+        pytest.fail(escape_lines(message), pytrace=False)

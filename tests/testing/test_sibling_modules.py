@@ -1,0 +1,213 @@
+"""Each model is checked with the modules beside it, whatever the process has imported before.
+
+In each layout, the rule in the directory ``good`` keeps the invariant, and the rule in ``bad`` breaks it.
+"""
+
+import importlib
+import subprocess
+import sys
+from pathlib import Path
+from types import ModuleType
+
+import pytest
+
+import zabcheck as api
+from zabcheck.checker import Options, UsageError
+from zabcheck.model_loader import load_model
+
+MODEL = """\
+from dataclasses import dataclass
+from zabcheck.checker import Model, require
+{top}
+
+@dataclass(frozen=True)
+class Scope: ...
+
+@dataclass
+class State:
+    n: int = 0
+
+model = Model("counter", "counts up to a limit", Scope)
+model.initial(lambda scope: State())
+
+@model.transition()
+def count(s):
+    {inner}
+    require(s.n < LIMIT())
+    s.n += 1
+
+model.invariant(name="small")(lambda s: s.n < 3)
+"""
+RULES = {"good": "def LIMIT(): return 2\n", "bad": "def LIMIT(): return 3\n"}
+VERDICTS = {"good": "holds", "bad": "violated"}
+PLAIN = "from limits import LIMIT"
+LIBRARY = "import os, sys; sys.path.{}os.path.join(os.path.dirname(os.path.abspath(__file__)), 'lib'))\n"
+# By name: the import statement, the file of the rule, other files, and the model's file.
+LAYOUTS = {
+    "sibling": (PLAIN, "limits.py", {}, "counter.py"),
+    "indirect": ("from middle import LIMIT", "limits.py", {"middle.py": PLAIN}, "counter.py"),
+    "through a shared module": (
+        "from common import LIMIT",
+        "limits.py",
+        {"../common.py": PLAIN},
+        "counter.py",
+    ),
+    "dynamic": ("LIMIT = __import__('limits').LIMIT", "limits.py", {}, "counter.py"),
+    "package": ("from parts.limits import LIMIT", "parts/limits.py", {"parts/__init__.py": ""}, "counter.py"),
+    "namespace": ("from parts import limits; LIMIT = limits.LIMIT", "parts/limits.py", {}, "counter.py"),
+    "in a package": (
+        "from .limits import LIMIT",
+        "parts/limits.py",
+        {"parts/__init__.py": ""},
+        "parts/counter.py",
+    ),
+    "in a namespace": ("from .limits import LIMIT", "parts/limits.py", {}, "parts/counter.py"),
+    "absolute in a package": (PLAIN, "parts/limits.py", {"parts/__init__.py": ""}, "parts/counter.py"),
+    "inserted path": (LIBRARY.format("insert(0, ") + PLAIN, "lib/limits.py", {}, "counter.py"),
+    "appended path": (LIBRARY.format("append(") + PLAIN, "lib/limits.py", {}, "counter.py"),
+}
+
+
+@pytest.fixture(autouse=True)
+def _isolate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    path = [*sys.path]
+    yield
+    monkeypatch.undo()
+    sys.path[:] = path
+    for name in list(sys.modules):
+        if name.partition(".")[0] in ("limits", "middle", "common", "parts", "counter"):
+            del sys.modules[name]
+
+
+def write(layout="sibling", *, is_lazy=False):
+    """Write both directories, and return the path of the model in each."""
+    statement, rule, others, model = LAYOUTS[layout]
+    setup, _, statement = statement.rpartition("\n")
+    source = MODEL.format(top=f"{setup}\n{'' if is_lazy else statement}", inner=statement if is_lazy else "")
+    for name, text in RULES.items():
+        for file, content in {rule: text, model: source, **others}.items():
+            Path(name, file).parent.mkdir(parents=True, exist_ok=True)
+            Path(name, file).write_text(content)
+    return {name: Path(name, model).absolute() for name in RULES}
+
+
+@pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_alternating_models_keep_their_modules(layout, is_lazy):
+    paths, order = write(layout, is_lazy=is_lazy), ["good", "bad", "good", "bad"]
+    assert [api.check(paths[name]).verdict for name in order] == [VERDICTS[name] for name in order]
+
+
+@pytest.mark.parametrize("layout", ["sibling", "namespace", "in a package", "through a shared module"])
+def test_checks_that_are_built_first_keep_their_modules(layout, zabcheck):
+    good, bad = map(zabcheck, write(layout, is_lazy=True).values())
+    bad.along("count()", "count()", "count()").violates("small")
+    good.holds()
+    bad.violated_by("small")
+    good.along("count()", "count()", "count()").keeps("small")
+
+
+@pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
+@pytest.mark.parametrize("layout", ["sibling", "indirect", "package", "namespace", "through a shared module"])
+def test_the_program_keeps_its_module_of_that_name(layout, is_lazy, monkeypatch):
+    paths = write(layout, is_lazy=is_lazy)
+    monkeypatch.syspath_prepend(Path.cwd())
+    monkeypatch.syspath_prepend(Path("good").absolute())
+    exec(LAYOUTS[layout][0], {})  # noqa: S102 - the import that the model has
+    name = LAYOUTS[layout][1].removesuffix(".py").replace("/", ".")
+    own = sys.modules[name]
+    assert [api.check(paths[name]).verdict for name in ("bad", "good")] == ["violated", "holds"]
+    assert importlib.import_module(name) is own
+
+
+def test_a_lazy_import_prefers_the_sibling_to_a_module_on_the_path(monkeypatch):
+    paths = write(is_lazy=True)
+    monkeypatch.syspath_prepend(Path("good").absolute())
+    assert api.check(paths["bad"]).verdict == "violated"
+    assert importlib.import_module("limits").LIMIT() == 2
+
+
+def test_a_program_can_patch_or_stub_a_sibling(monkeypatch):
+    paths = write(is_lazy=True)
+    monkeypatch.syspath_prepend(Path("good").absolute())
+    monkeypatch.setattr("limits.LIMIT", lambda: 3)
+    assert api.check(paths["good"]).verdict == "violated"
+    monkeypatch.setitem(sys.modules, "limits", stub := ModuleType("limits"))
+    stub.LIMIT = lambda: 1
+    assert api.check(paths["bad"]).distinct_states == 2
+
+
+def test_a_missing_sibling_is_not_taken_from_another_model():
+    paths = write()
+    Path("bad/limits.py").unlink()
+    assert api.check(paths["good"]).verdict == "holds"
+    with pytest.raises(UsageError, match="No module named 'limits'"):
+        api.check(paths["bad"])
+
+
+def test_equal_relative_paths_in_two_working_directories(monkeypatch):
+    for name, path in write().items():
+        monkeypatch.chdir(path.parent)
+        assert api.check("counter.py").verdict == VERDICTS[name]
+
+
+@pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
+@pytest.mark.parametrize("layout", ["sibling", "indirect", "in a package"])
+def test_an_edit_of_a_sibling_counts(layout, is_lazy):
+    for name, path in write(layout, is_lazy=is_lazy).items():
+        for rule in (name, *RULES, name):
+            Path(name, LAYOUTS[layout][1]).write_text(RULES[rule])
+            assert api.check(path).verdict == VERDICTS[rule]
+
+
+@pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
+def test_an_imported_model_with_the_module_of_another_is_refused(is_lazy, monkeypatch):
+    assert api.check(write(is_lazy=is_lazy)["good"]).verdict == "holds"
+    monkeypatch.syspath_prepend(Path("bad").absolute())
+    module = importlib.import_module("counter")
+    for source in (module, module.model):
+        with pytest.raises(UsageError, match=r"'limits' \(.*bad.limits.py\) is shadowed by .*good.limits.py"):
+            api.check(source)
+
+
+def test_a_library_directory_that_the_program_shadows_is_never_a_pass(monkeypatch):
+    paths = write("inserted path")
+    monkeypatch.syspath_prepend(Path("good/lib").absolute())
+    importlib.import_module("limits")
+    with pytest.raises(UsageError, match="is shadowed"):
+        api.check(paths["bad"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["native", "interpreted"])
+def test_workers_get_the_modules_of_their_model(engine):
+    models = {name: load_model(path) for name, path in write(is_lazy=True).items()}
+    for name, model in models.items():
+        assert api.check(model, options=Options(workers=2), engine=engine).verdict == VERDICTS[name]
+
+
+@pytest.mark.slow
+def test_kazoo_functions_keep_their_modules():
+    for name, rule in RULES.items():
+        Path(name).mkdir()
+        Path(name, "limits.py").write_text(rule)
+        Path(name, "job.py").write_text(
+            f"def work(client, me):\n    {PLAIN}\n    client.exists('/')\n    assert LIMIT() < 3\n"
+        )
+    order = ["good", "bad", "good"]
+    assert [api.check(f"{name}/job.py").verdict for name in order] == [VERDICTS[name] for name in order]
+
+
+@pytest.mark.slow
+def test_no_cache_of_the_gate_outlives_an_edit_of_a_sibling():
+    write(is_lazy=True)
+    Path("zabcheck.toml").write_text(
+        '[[check]]\nmodel = "good/counter.py"\nexpect = "holds"\n'
+        '[[check]]\nmodel = "bad/counter.py"\nexpect = "violated by small"\n'
+    )
+    command = [sys.executable, "-m", "zabcheck", "gate"]
+    assert subprocess.run(command, capture_output=True, check=False).returncode == 0
+    Path("good/limits.py").write_text(RULES["bad"])
+    assert subprocess.run(command, capture_output=True, check=False).returncode == 1
