@@ -27,7 +27,7 @@ def print_diagram(console: Console, diagram: Diagram) -> None:
     step = "step" if diagram.is_model_trace else "event"
     legend = f"● {step}  ✕ {fault}  ◆ disk write  ┊ down  ╳ lost message"
     if diagram.lanes and any(row.is_shared for row in diagram.rows):
-        legend += f"  ░ {step} without a single actor"
+        legend += "  ░ shared step"
     print_heading(console, "Diagram", legend)
     for line in _TextRenderer(diagram, console.width).render():
         print_truncated(console, line)

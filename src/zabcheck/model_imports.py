@@ -2,7 +2,7 @@
 
 The first module of a name keeps its place in ``sys.modules``. If a model needs another module of that name, that one is
 *private*: it takes the place only while the model is loaded or checked. All other modules are shared with the calling
-program, so a test can patch them.
+program, so a test can patch them. A command has one model and no calling program, so its model's modules always stay.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
+from zabcheck.own_process import is_own_process
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -42,6 +43,9 @@ class ModelImports:
         self._appended: list[str] = []  # by the model's code to `sys.path`
         self._known_path: list[str] = []
         self._private: dict[str, ModuleType] = {}
+        self._sources: dict[
+            str, bytes | None
+        ] = {}  # of the modules that the model reached when it was last loaded
         self._is_active = False
 
     @contextmanager
@@ -66,8 +70,12 @@ class ModelImports:
             for module, file, source in entries
             if sys.modules.get(name) is module and source != _read_source(file)
         }
-        if edited:
-            _take_modules(self._add_importers(edited))
+        # Another model may have reloaded an edited module since, but this one still refers to the old one.
+        files = {name: file for name in self._imports_by_module if (file := self._resolve(name))}
+        earlier, self._sources = self._sources, {name: _read_source(file) for name, file in files.items()}
+        changed = {name for name, source in self._sources.items() if earlier.get(name, source) != source}
+        edited.update(map(_get_top_name, changed & _from_models.keys()))
+        _take_modules(self._add_importers(edited))
         return bool(edited)
 
     def require_own_modules(self) -> None:
@@ -108,14 +116,15 @@ class ModelImports:
         sys.path[:] = [*own, *sys.path, *fallback] if is_loading else [*sys.path, *own, *fallback]
         self._known_path = list(sys.path)
         finders: list[object] = sys.meta_path  # type: ignore[assignment]
-        position = next(n for n, f in enumerate(finders) if f is PathFinder or isinstance(f, ModelImports))
-        finders.insert(position, self)
+        later = (n for n, each in enumerate(finders) if each is PathFinder or isinstance(each, ModelImports))
+        if self not in finders:
+            finders.insert(next(later, len(finders)), self)
         if is_loading:
             vars(self).pop("_imports_by_module", None)
         try:
             yield
         finally:
-            with suppress(ValueError):
+            if self in finders and not is_own_process():
                 finders.remove(self)
             own = [*self._directories, *self._appended, *fallback]
             _remove_from_path(own)
@@ -147,7 +156,7 @@ class ModelImports:
     def _use_own_modules(self) -> Iterator[None]:
         """Replace the modules that are not this model's in ``sys.modules`` by its private ones."""
         names = (*self._list_foreign(), *self._list_contested(), *self._private)
-        replaced = self._add_importers(set(map(_get_top_name, names)))
+        replaced = set() if is_own_process() else self._add_importers(set(map(_get_top_name, names)))
         hidden = _take_modules(replaced)
         sys.modules.update(self._private)
         before = dict(sys.modules)

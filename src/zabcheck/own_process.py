@@ -11,6 +11,11 @@ def claim_process() -> None:
     _is_own = True
 
 
+def is_own_process() -> bool:
+    """Return whether zabcheck is the main program."""
+    return _is_own
+
+
 def can_fork() -> bool:
     """Return whether this process may fork.
 

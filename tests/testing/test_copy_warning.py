@@ -147,7 +147,7 @@ def test_gate_shows_the_warning_in_every_run(capsys):
     assert [count_warnings(*cell["assumptions"]) for cell in cells] == [1, 1, 1]
     assert main(["gate", "--quiet"]) == 1
     out, err = capsys.readouterr()
-    assert (out, count_warnings(err)) == ("gate failed: 1 failed, 2 passed\n", 1)
+    assert (out, count_warnings(err)) == ("gate failed: 1 failed, 2 passed (2 with a warning)\n", 1)
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ In each layout, the rule in the directory ``good`` keeps the invariant, and the 
 """
 
 import importlib
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -162,6 +163,14 @@ def test_an_edit_of_a_sibling_counts(layout, is_lazy):
             assert api.check(path).verdict == VERDICTS[rule]
 
 
+def test_an_edit_counts_for_each_model_in_the_directory():
+    first = write("indirect")["good"]
+    first.with_name("second.py").write_text(first.read_text())
+    for name, rule in RULES.items():
+        first.with_name("limits.py").write_text(rule)
+        assert [api.check(path).verdict for path in (first, "good/second.py")] == [VERDICTS[name]] * 2
+
+
 @pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
 def test_an_imported_model_with_the_module_of_another_is_refused(is_lazy, monkeypatch):
     assert api.check(write(is_lazy=is_lazy)["good"]).verdict == "holds"
@@ -198,6 +207,15 @@ def test_kazoo_functions_keep_their_modules():
         )
     order = ["good", "bad", "good"]
     assert [api.check(f"{name}/job.py").verdict for name in order] == [VERDICTS[name] for name in order]
+
+
+@pytest.mark.slow
+def test_a_command_prefers_the_sibling_to_a_module_on_the_path(monkeypatch):
+    write(is_lazy=True)
+    monkeypatch.setenv("PYTHONPATH", str(Path("good").absolute()), prepend=os.pathsep)
+    for words in ("check bad/counter.py --json run.json", "replay run.json --model bad/counter.py"):
+        command = [sys.executable, "-m", "zabcheck", *words.split()]
+        assert subprocess.run(command, capture_output=True, check=False).returncode == 1
 
 
 @pytest.mark.slow
