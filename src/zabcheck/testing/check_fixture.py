@@ -32,7 +32,7 @@ from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.reports.regression_test import has_varied_scope
-from zabcheck.testing.check_use import CheckUse
+from zabcheck.testing.check_use import CheckUse, CheckUses
 from zabcheck.testing.failures import fail_on_checker_error, fail_test, locate_assertion
 from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats, record_warnings
 from zabcheck.testing.schedule import Schedule
@@ -53,11 +53,10 @@ _ASSERTIONS = frozenset({"holds", "violated_by", "reaches", "along"})
 class CheckFixture:
     """The value of the ``zabcheck`` fixture. Call it with a model and options to get `ModelAssertions`."""
 
-    def __init__(self, folder: Path, item: pytest.Item) -> None:
+    def __init__(self, folder: Path, item: pytest.Item, uses: CheckUses | None = None) -> None:
         self._folder = folder
         self._item = item
-        self.uses: list[CheckUse] = []
-        """One for each check that the fixture has built."""
+        self._uses = CheckUses() if uses is None else uses
 
     def __call__(self, model: ModelSource, **options: Any) -> ModelAssertions:
         """Prepare the query that ``zabcheck check`` would run with the same options.
@@ -92,21 +91,8 @@ class CheckFixture:
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))
             warnings = list_hidden_files(model, self._folder, Path(), base=self._folder)
-            self.uses.append(use := CheckUse(locate_assertion()))
+            self._uses.append(use := CheckUse(locate_assertion()))
             return ModelAssertions(loaded, scope, options, self._item, model_argument, warnings, use)
-
-    def require_each_run(self, start: int) -> None:
-        """Fail the test if it has not used one of the checks from the index ``start`` on."""
-        for use in self.uses[start:]:
-            if not use.is_used:
-                use.fail()
-
-    def require_some_run(self) -> None:
-        """Fail the test if it has abandoned a check, or used none. Another fixture may offer it several."""
-        uses_none = not any(use.is_used for use in self.uses)
-        for use in self.uses:
-            if uses_none or use.is_abandoned:
-                use.fail()
 
 
 @dataclass(frozen=True)

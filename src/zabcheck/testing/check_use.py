@@ -35,3 +35,20 @@ class CheckUse:
             "hint: call an assertion on it, such as `.holds()` or `.along(...).keeps(P)`"
         )
         pytest.fail(escape_lines(message), pytrace=False)
+
+
+class CheckUses(list[CheckUse]):
+    """The uses of the checks that one fixture has built, in order."""
+
+    def require_each_run(self, start: int) -> None:
+        """Fail the test if it has not used one of the checks from the index ``start`` on."""
+        for use in self[start:]:
+            if not use.is_used:
+                use.fail()
+
+    def require_some_run(self) -> None:
+        """Fail the test if it has abandoned a check, or used none. Another fixture may offer it several."""
+        uses_none = not any(use.is_used for use in self)
+        for use in self:
+            if uses_none or use.is_abandoned:
+                use.fail()

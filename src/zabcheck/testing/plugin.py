@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.result import CheckResult
     from zabcheck.testing.check_fixture import CheckFixture
+    from zabcheck.testing.check_use import CheckUses
     from zabcheck.testing.recording_fixture import RecordingFixture
     from zabcheck.traces.results.outcome import Outcome
 
@@ -27,7 +28,7 @@ COPY_WARNING_PROPERTY = "copy_warning"
 RESTART_RISK_PROPERTY = "restart_risk"
 NOT_COVERED_PROPERTY = "not_covered"
 
-_FIXTURES = pytest.StashKey[dict[str, "CheckFixture"]]()  # of a test, by name
+_USES = pytest.StashKey[dict[str, "CheckUses"]]()  # of a test, by the fixture's name
 _HAS_PASSED = pytest.StashKey[bool]()
 
 
@@ -68,8 +69,8 @@ def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
 
     The checks of other fixtures wait for the teardown, because these fixtures may still run them.
     """
-    fixtures = item.stash.get(_FIXTURES, {})
-    built_in_setup = {name: len(fixture.uses) for name, fixture in fixtures.items()}
+    fixtures = item.stash.get(_USES, {})
+    built_in_setup = {name: len(uses) for name, uses in fixtures.items()}
     yield
     for name, count in built_in_setup.items():
         if isinstance(item, pytest.Function) and name in inspect.signature(item.function).parameters:
@@ -142,14 +143,15 @@ def check(request: pytest.FixtureRequest) -> Iterator[object]:
 
 def _provide_check(request: pytest.FixtureRequest) -> Iterator[CheckFixture]:
     from zabcheck.testing.check_fixture import CheckFixture  # noqa: PLC0415 - only where it is used
+    from zabcheck.testing.check_use import CheckUses  # noqa: PLC0415 - as above
 
-    fixture, stash = CheckFixture(request.path.parent, request.node), request.node.stash
-    stash.setdefault(_FIXTURES, {})[request.fixturename] = fixture
+    uses, stash = CheckUses(), request.node.stash
+    stash.setdefault(_USES, {})[request.fixturename] = uses
     stash[_HAS_PASSED] = False
-    yield fixture
-    del stash[_FIXTURES][request.fixturename]
+    yield CheckFixture(request.path.parent, request.node, uses)
+    del stash[_USES][request.fixturename]
     if stash[_HAS_PASSED]:
-        fixture.require_some_run()
+        uses.require_some_run()
 
 
 @pytest.fixture
