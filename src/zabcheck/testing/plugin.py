@@ -10,7 +10,7 @@ import pytest
 from zabcheck import truth_tests
 
 if TYPE_CHECKING:
-    from collections.abc import Generator, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     from zabcheck.checker.result import CheckResult
     from zabcheck.testing.check_fixture import CheckFixture
@@ -29,6 +29,7 @@ RESTART_RISK_PROPERTY = "restart_risk"
 NOT_COVERED_PROPERTY = "not_covered"
 
 _USES = pytest.StashKey[dict[str, "CheckUses"]]()  # of a test, by the fixture's name
+_BUILT_IN_SETUP = pytest.StashKey[dict[str, int]]()
 _HAS_PASSED = pytest.StashKey[bool]()
 
 
@@ -53,28 +54,29 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
         metafunc.parametrize("recording", paths, indirect=True, ids=[path.name for path in paths])
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object]:
+@pytest.hookimpl(hookwrapper=True)  # `wrapper` would keep pytest from starting with pluggy 1.0
+def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     """Give the test a warning if it or its fixtures take the truth of a result that did not pass."""
     truth_tests.listeners.append(lambda text: _add_properties(item, [(TRUTH_WARNING_PROPERTY, text)]))
-    try:
-        return (yield)
-    finally:
-        truth_tests.listeners.pop()
+    yield
+    truth_tests.listeners.pop()
 
 
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Count the checks that other fixtures have built."""
+    item.stash[_BUILT_IN_SETUP] = {name: len(uses) for name, uses in item.stash.get(_USES, {}).items()}
+
+
+@pytest.hookimpl(trylast=True)  # after the test's function, and only if that has raised nothing
+def pytest_runtest_call(item: pytest.Item) -> None:
     """Fail a test that would pass although it has built a check and not run it.
 
     The checks of other fixtures wait for the teardown, because these fixtures may still run them.
     """
-    fixtures = item.stash.get(_USES, {})
-    built_in_setup = {name: len(uses) for name, uses in fixtures.items()}
-    yield
-    for name, count in built_in_setup.items():
+    for name, count in item.stash.get(_BUILT_IN_SETUP, {}).items():
         if isinstance(item, pytest.Function) and name in inspect.signature(item.function).parameters:
-            fixtures[name].require_each_run(start=count)
+            item.stash[_USES][name].require_each_run(start=count)
     item.stash[_HAS_PASSED] = True
 
 
