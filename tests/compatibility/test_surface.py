@@ -19,7 +19,8 @@ def collect_integrations(request):
         yield from python_surface.describe_members(
             f"pytest {fixture}", type(request.getfixturevalue(fixture))
         )
-    claims = request.getfixturevalue("check")("zab", servers=1)
+    claims = request.getfixturevalue("check")("two-phase-commit", rms=2)
+    claims.holds()  # a check that never runs fails the test
     yield from python_surface.describe_members("pytest claims", type(claims))
     yield from python_surface.describe_members("pytest schedule", type(claims.along()))
     action = yaml.safe_load((ROOT / "action.yml").read_bytes())
