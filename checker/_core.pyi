@@ -63,6 +63,7 @@ class Graph:
         memory_limit: int,
         allocate: Callable[[int], mmap],
         compare_states: bool,
+        stores_faults: bool,  # needed for `outlasts_faults`
     ) -> None: ...
     # Continue building the graph for one time slice; return a STOP_* code. STOP_STATES asks for a new graph,
     # and STOP_MISMATCH for one with `compare_states`.
@@ -78,9 +79,17 @@ class Graph:
     # Ask for up to eight labels to be extended to the states that reach them or, with `exempt_bounds`, a bound.
     def set_closure(self, labels: Sequence[int], exempt_bounds: bool, /) -> None: ...
     # Ask whether `goal` stays reachable (a recovery; pass a closure), or is reached by every fair run, from the states
-    # that have the labels `trigger` and `spare`.
+    # that have the labels `trigger` and `spare`. With `outlasts_faults`, the run may first take faults that end in
+    # `spare` states.
     def set_query(
-        self, is_recovery: bool, goal: int, trigger: int | None, spare: int | None, exempt_bounds: bool, /
+        self,
+        is_recovery: bool,
+        goal: int,
+        trigger: int | None,
+        spare: int | None,
+        exempt_bounds: bool,
+        outlasts_faults: bool,
+        /,
     ) -> None: ...
     # Return whether some state has both of those labels.
     def is_triggered(self) -> bool: ...
@@ -88,7 +97,7 @@ class Graph:
     def decide(self, seconds: float, memory_limit: int, /) -> int: ...
     # Return the state with the least fingerprint on the lowest level that violates the decided query.
     def find_violation(self) -> int | None: ...
-    # Return the outgoing edges as (transition instance, target state).
+    # Return the outgoing edges as (transition instance, target state), with the faults that the query may take.
     def edges(self, state: int, /) -> list[tuple[int, int]]: ...
     def value_ids(self, state: int, /) -> Ids: ...
     def is_at_bound(self, state: int, /) -> bool: ...

@@ -34,7 +34,8 @@ class LivenessGraph(Protocol):
         """Return a state that violates ``liveness``: the one with the least fingerprint on the lowest level.
 
         The state satisfies the trigger. For recovery, no goal is reachable from it; for "eventually", a fair run from
-        it avoids all goals. `can_avoid_goal` and `get_fair_component` refer to the latest call.
+        it avoids all goals; with `Property.outlasts_faults`, the run may have faults before its cycle.
+        `list_prefix_edges`, `can_avoid_goal` and `get_fair_component` refer to the latest call.
         With ``exempt_bounds``, the violation does not depend on a bound: no state at a bound is reachable from it
         (recovery), or lies on the run's cycle ("eventually").
         """
@@ -52,7 +53,10 @@ class LivenessGraph(Protocol):
         """
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
-        """Return ``(instance index, target state)`` for each outgoing edge."""
+        """Return ``(instance index, target state)`` for each outgoing edge other than a fault or intervention."""
+
+    def list_prefix_edges(self, state: int) -> list[tuple[int, int]]:
+        """Return `list_edges`, and the faults and interventions that a run may take before its cycle."""
 
     def can_avoid_goal(self, state: int) -> bool:
         """Return whether some fair run from ``state`` avoids all goals."""
@@ -106,7 +110,10 @@ class Lasso:
 
 
 def find_path(
-    graph: LivenessGraph, start: int, allowed: Callable[[int], bool], wanted: Callable[[int, int], bool]
+    list_edges: Callable[[int], GraphPath],
+    start: int,
+    allowed: Callable[[int], bool],
+    wanted: Callable[[int, int], bool],
 ) -> GraphPath:
     """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
     parents: dict[int, tuple[int, int]] = {}
@@ -114,7 +121,7 @@ def find_path(
     while frontier:
         next_frontier = []
         for source in frontier:
-            for instance, target in graph.list_edges(source):
+            for instance, target in list_edges(source):
                 if not allowed(target):
                     continue
                 if wanted(instance, target):
@@ -147,7 +154,10 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
     entry = start
     if graph.get_fair_component(start) is None:
         steps = find_path(
-            graph, start, graph.can_avoid_goal, lambda _, state: graph.get_fair_component(state) is not None
+            graph.list_prefix_edges,
+            start,
+            graph.can_avoid_goal,
+            lambda _, state: graph.get_fair_component(state) is not None,
         )
         entry = steps[-1][1]
     component = graph.get_fair_component(entry)
@@ -158,7 +168,7 @@ def find_fair_lasso(graph: LivenessGraph, start: int, fairness: Fairness) -> Las
         )
     ) or current != entry:
         wanted = make_witness_test(starved) if starved else lambda _, state: state == entry
-        cycle += find_path(graph, current, in_component, wanted)
+        cycle += find_path(graph.list_edges, current, in_component, wanted)
         current = cycle[-1][1]
         if not list_enabled(current):  # stopping here is a simpler counterexample than a cycle
             return Lasso(steps + cycle, len(steps) + len(cycle))
@@ -191,9 +201,10 @@ def explain_invalid_lasso(
     if liveness.prop.kind is PropertyKind.RECOVERY:
         return ""
     transitions, unreliable = evaluator.model.transitions, evaluator.selection.unreliable
-    if any(step.instance.name in unreliable for step in path[since:]):
-        return f"there is a fault after step {since}"
     assert violation.cycle_from is not None  # noqa: S101 - always set for "eventually"
+    faults_end = violation.cycle_from if liveness.prop.outlasts_faults else since
+    if any(step.instance.name in unreliable for step in path[faults_end:]):
+        return f"there is a fault after step {faults_end}"
     cycle, taken = states[violation.cycle_from :], {t.instance for t in path[violation.cycle_from :]}
     if cycle[0] != cycle[-1]:
         return "the cycle does not close"

@@ -274,6 +274,7 @@ class Model(Generic[C]):
         kind: PropertyKind,
         when: Callable[..., Any] | None = None,
         spare_bounds: Callable[[Any], Any] | None = None,
+        outlasts_faults: bool = False,
         /,
         **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
@@ -300,6 +301,7 @@ class Model(Generic[C]):
                 opt_in=about.get("opt_in") or False,
                 spare_bounds=spare_bounds,
                 exempts=about.get("exempts") or "",
+                outlasts_faults=outlasts_faults,
             )
             self._register(self.properties, declared)
             return function
@@ -346,19 +348,26 @@ class Model(Generic[C]):
     ) -> Callable[[F], F]:
         """Register a predicate that becomes true on every fair run without faults, from every reachable state.
 
-        ``when``, a predicate with the same parameters, restricts the states from which that is required (`leads_to`).
-        ``spare_bounds`` is as for `recoverable`.
+        ``when``, a predicate with the same parameters, restricts the states from which that is required. After a
+        fault, the goal is thus required only if ``when`` is true again, unlike in `leads_to`. ``spare_bounds`` is as for
+        `recoverable`.
         """
         return self._declare_property(PropertyKind.EVENTUALLY, when, spare_bounds, **about)
 
     def leads_to(
-        self, condition: Callable[..., Any], goal: Callable[..., Any], **about: Unpack[PropertyOptions[C]]
+        self,
+        condition: Callable[..., Any],
+        goal: Callable[..., Any],
+        *,
+        spare_bounds: Callable[[Any], Any] | None = None,
+        **about: Unpack[PropertyOptions[C]],
     ) -> None:
         """Declare that on every fair run, whenever ``condition`` is true, ``goal`` is true then or later.
 
-        The property takes its name and docstring from ``goal``. This is equivalent to `eventually` with ``when``.
+        The property takes its name and docstring from ``goal``. A run may have finitely many faults and interventions,
+        also after ``condition``. ``spare_bounds`` is as for `recoverable`, and must also be true after each of those.
         """
-        self.eventually(when=condition, **about)(goal)
+        self._declare_property(PropertyKind.EVENTUALLY, condition, spare_bounds, True, **about)(goal)
 
     def refines(
         self, specification: Model[Any], *, scope: Callable[[C], Any] | None = None

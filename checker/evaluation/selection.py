@@ -67,7 +67,7 @@ class Selection:
     # Set if the search continues after a violation, so that successors do not inherit failed assertions.
     clears_failed_assertions: bool = False
     declared: frozenset[str] = frozenset()  # the labels of all declarations, selected or not
-    # The names of the faults and interventions: the transitions that the liveness graph omits.
+    # The names of the faults and interventions: the transitions that no cycle of a liveness counterexample has.
     unreliable: frozenset[str] = frozenset()
     # The text of ``exempts=``, by the name of its goal.
     exemptions: Mapping[str, str] = dataclasses.field(default_factory=dict)
@@ -86,6 +86,11 @@ class Selection:
     def instances(self) -> tuple[Instance, ...]:
         """All instances: transitions, then predicates, then step properties."""
         return (*self.transitions, *(instance for _, instance in self.predicates + self.step_properties))
+
+    @property
+    def needs_fault_edges(self) -> bool:
+        """Whether the liveness graph must also have the `unreliable` steps."""
+        return any(liveness.prop.outlasts_faults for liveness in self.liveness_instances)
 
     @property
     def liveness_trees(self) -> range:

@@ -1,7 +1,8 @@
 """Liveness checking on the complete state graph, after an exhaustive search.
 
-The graph's edges are the steps other than faults, interventions and stuttering. Each engine stores and decomposes the
-graph in its own way. This module selects the counterexample, so both engines report the same one.
+The graph's edges are the steps other than faults, interventions and stuttering. For `leads_to`, a run may also take
+faults and interventions between the trigger and its cycle. Each engine stores and decomposes the graph in its own way.
+This module selects the counterexample, so both engines report the same one.
 
 A bound is `require_bound` or a constraint. A property
 
@@ -134,7 +135,9 @@ class _LivenessCheck:
         elif self._is_cut_off(start):
             steps = []
         else:
-            steps = find_path(graph, start, lambda _: True, lambda _, state: self._is_cut_off(state))
+            steps = find_path(
+                graph.list_edges, start, lambda _: True, lambda _, state: self._is_cut_off(state)
+            )
         end = next(filter(self._is_cut_off, reversed([start, *(state for _, state in steps)])))
         # With symmetry, an edge leads to a permutation of the step's successor, so the steps cannot be replayed.
         tail = [] if self._problem.options.symmetry else steps

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from copy import copy
 from functools import cached_property
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 import networkx as nx
@@ -16,6 +17,7 @@ from zabcheck.checker.evaluation import ignored_fields
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
     from zabcheck.checker.exploration.bfs import InterpretedSearch
@@ -31,6 +33,8 @@ class ExplicitGraph:
         self._fairness, self._poll = fairness, poll
         self._states: list[State] = []
         self._edges: list[list[tuple[int, int]]] = []
+        # By state: the faults and interventions that a run of the latest query may take before its cycle.
+        self._prefix_faults: dict[int, list[tuple[int, int]]] = {}
         self.can_avoid_goal: Callable[[int], bool] = bool
         self.get_fair_component: Callable[[int], int | None] = lambda _: None
 
@@ -38,6 +42,10 @@ class ExplicitGraph:
         """Return ``(instance index, target state)`` for each outgoing edge."""
         self._poll()
         return self._edges[state]
+
+    def list_prefix_edges(self, state: int) -> list[tuple[int, int]]:
+        """Return `list_edges`, and the faults that a run of the latest query may take before its cycle."""
+        return sorted(self.list_edges(state) + self._prefix_faults.get(state, []), key=itemgetter(0))
 
     def _build_digraph(self) -> nx.DiGraph[Any]:
         graph: nx.DiGraph[Any] = nx.DiGraph()
@@ -57,6 +65,12 @@ class ExplicitGraph:
             for number, members in enumerate(self._find_fair_components(unbounded))
             for state in members
         }
+        graph.add_edges_from(
+            (source, target)
+            for source, faults in self._prefix_faults.items()
+            for _, target in faults
+            if source not in goals and target not in goals
+        )
         graph.add_node(SINK)
         graph.add_edges_from((state, SINK) for state in components)
         avoiding: set[int] = nx.ancestors(graph, SINK)
@@ -92,23 +106,36 @@ class InterpretedGraph(ExplicitGraph):
         self._states = list(search.visited)
         self._levels = [depth for depth, size in enumerate(search.level_sizes, 1) for _ in range(size)]
         selection = self._problem.selection
-        self._instances = [
-            (n, i) for n, i in enumerate(selection.transitions) if i.name not in selection.unreliable
+        instances = list(enumerate(selection.transitions))
+        reliable = [(n, i) for n, i in instances if i.name not in selection.unreliable]
+        faults = [
+            (n, i) for n, i in instances if i.name in selection.unreliable and selection.needs_fault_edges
         ]
         numbers = {state: number for number, state in enumerate(self._states)}
         # (state, instance) -> an ignored field that a self-loop writes, perhaps without changing it.
         self._possible_loops: dict[tuple[int, int], str] = {}
-        self._edges = [self._expand(state, numbers) for state in self._states]
+        self._edges = [self._expand(state, reliable, numbers) for state in self._states]
+        self._faults = {
+            source: [
+                (number, numbers[after])
+                for number, instance in faults
+                for _, after in self._problem.evaluator.successors(state, instance)
+                if after != state
+            ]
+            for source, state in enumerate(self._states if faults else ())
+        }
         self.is_triggered = False
         # The latest query, as (property, exempt_bounds), and its result.
         self._last_query: tuple[LivenessInstance, bool] | None = None
         self._last_violation: int | None = None
 
-    def _expand(self, state: State, numbers: dict[State, int]) -> list[tuple[int, int]]:
-        """Return the outgoing edges of a state, without faults, interventions and stuttering steps."""
+    def _expand(
+        self, state: State, instances: list[tuple[int, Instance]], numbers: dict[State, int]
+    ) -> list[tuple[int, int]]:
+        """Return the edges of these numbered instances from a state, without stuttering steps."""
         self._search.poll()
         edges, transitions = [], self._problem.model.transitions
-        for number, instance in self._instances:
+        for number, instance in instances:
             for choices, after in self._problem.evaluator.successors(state, instance):
                 if after != state:
                     edges.append((number, numbers[after]))
@@ -139,9 +166,12 @@ class InterpretedGraph(ExplicitGraph):
 
     def _decide(self, liveness: LivenessInstance, *, exempt_bounds: bool) -> int | None:
         goals = self._find_satisfying_states(liveness.goal)
-        if liveness.spare is not None and not liveness.needs_spare:
-            # Evaluated only to report its exceptions, as the native engine does.
-            self._find_satisfying_states(liveness.spare)
+        # Evaluated even if it is not needed, to report its exceptions as the native engine does.
+        spare = set() if liveness.spare is None else self._find_satisfying_states(liveness.spare)
+        self._prefix_faults = {
+            source: [edge for edge in faults if not liveness.needs_spare or edge[1] in spare]
+            for source, faults in (self._faults.items() if liveness.prop.outlasts_faults else ())
+        }
         exempt = self._states_at_bound if exempt_bounds else set()
         triggered = set(range(len(self._states))).intersection(
             *(self._find_satisfying_states(trigger) for trigger in liveness.triggers if trigger is not None)

@@ -49,6 +49,7 @@ class NativeGraph:
         predicates = search.problem.selection.predicates
         labelled = [number for number, (prop, _) in enumerate(predicates) if prop.kind in LIVENESS_KINDS]
         self._label_of = {predicate: label for label, predicate in enumerate(labelled)}
+        self._roles = self._list_transition_roles()
         with self._limit_memory():
             self._build()
             self._graph.set_labels(labelled)
@@ -62,12 +63,19 @@ class NativeGraph:
 
     def _build(self) -> None:
         """Build the states and edges. Start again if new rows outgrow the packing, or if two hashes collide."""
-        session, roles, sizes = self._session, self._list_transition_roles(), self._search.level_sizes
+        session, roles, sizes = self._session, self._roles, self._search.level_sizes
+        stores_faults = self._search.problem.selection.needs_fault_edges
         compare_states = False
         while True:
             storage = self._storage = StateStorage(session.memory_limit, is_read_at_random=compare_states)
             self._graph = _core.Graph(
-                session.local_core, roles, sizes, session.memory_limit, storage.allocate, compare_states
+                session.local_core,
+                roles,
+                sizes,
+                session.memory_limit,
+                storage.allocate,
+                compare_states,
+                stores_faults,
             )
             reason = self._run_phase(self._graph.build, "building the liveness graph")
             if reason == _core.STOP_NONE:
@@ -80,7 +88,7 @@ class NativeGraph:
     def _trace_exception(self, function: Declaration) -> tuple[State, list[PathStep]]:
         """Return the path to the first state in which a predicate raises; the core reports misses in any order."""
         # The core reads states only after some query is set.
-        self._graph.set_query(True, 0, None, None, False)
+        self._graph.set_query(True, 0, None, None, False, False)
         states = map(self.get_state, range(self._level_starts[-1]))
         return self.defer_path(find_failing_state(self._search.problem.evaluator, function, states))()
 
@@ -135,7 +143,8 @@ class NativeGraph:
                 if is_recovery and (liveness.goal, exempt_bounds) not in self._closures:
                     self._compute_closures(liveness, exempt_bounds=exempt_bounds)
                 when, spare = (None if n is None else self._label_of[n] for n in liveness.triggers)
-                self._graph.set_query(is_recovery, self._label_of[liveness.goal], when, spare, exempt_bounds)
+                goal, outlasts_faults = self._label_of[liveness.goal], liveness.prop.outlasts_faults
+                self._graph.set_query(is_recovery, goal, when, spare, exempt_bounds, outlasts_faults)
             self._run_phase(self._graph.decide, f"checking {liveness.prop.name}")
             self._last_query = liveness, exempt_bounds
         self.is_triggered = self._graph.is_triggered()
@@ -163,6 +172,10 @@ class NativeGraph:
 
     def list_edges(self, state: int) -> list[tuple[int, int]]:
         """Return the outgoing edges of a state as (transition instance, target state), in the interpreter's order."""
+        return [edge for edge in self.list_prefix_edges(state) if self._roles[edge[0]] != _core.ROLE_FAULT]
+
+    def list_prefix_edges(self, state: int) -> list[tuple[int, int]]:
+        """Return `list_edges`, and the faults that a run of the latest query may take before its cycle."""
         problem, builder = self._search.problem, self._session.builder
         problem.poll()
         edges = []

@@ -1,7 +1,7 @@
 """The liveness goals that a walk must still reach.
 
-As in a search, a goal is required from its trigger until it is true or a fault occurs. The states are kept and examined
-later, because a fault cancels most obligations before they matter.
+As in a search, a goal is required from its trigger until it is true or, except for `leads_to`, a fault occurs. The
+states are kept and examined later, because a fault cancels most obligations before they matter.
 """
 
 from __future__ import annotations
@@ -49,7 +49,8 @@ class History:
         required = [Obligation(each, end) for each in false if self.is_triggered(each)]
         if not (lapsed := [each for each in false if not self.is_triggered(each)]):
             return required
-        start = next((n for n in range(end, 0, -1) if self._steps[n - 1][0] not in current.reliable), 0)
+        faults = (n for n in range(end, 0, -1) if self._steps[n - 1][0] not in current.reliable)
+        start = 0 if any(each.prop.outlasts_faults for each in lapsed) else next(faults, 0)
         return required + self.trace(lapsed, start).open
 
     def trace(self, instances: Sequence[LivenessInstance], start: int = 0) -> Obligations:
@@ -58,7 +59,9 @@ class History:
         since: dict[int, int] = {}  # by position in `instances`
         for number in range(start, len(self.states)) if instances else ():
             if number and self._steps[number - 1][0] not in current.reliable:
-                since.clear()
+                since = {
+                    position: n for position, n in since.items() if instances[position].prop.outlasts_faults
+                }
             current.load(self.states[number])
             for position, each in enumerate(instances):
                 if position in since or self.is_triggered(each):

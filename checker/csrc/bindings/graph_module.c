@@ -32,12 +32,13 @@ static void attach_states(GraphObject *self, PyObject *allocate) {
 
 /* Attaches an empty graph to a core whose search is complete. */
 static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
-    static char *keywords[] = {"core", "roles", "level_sizes", "memory_limit", "allocate", "compare_states", NULL};
+    static char *keywords[] = {"core",     "roles",          "level_sizes",   "memory_limit",
+                               "allocate", "compare_states", "stores_faults", NULL};
     PyObject *owner, *role_list, *size_list, *allocate;
-    int compare_states;
+    int compare_states, stores_faults;
     unsigned long long memory_limit;
-    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OOKOp", keywords, CoreType, &owner, &role_list, &size_list,
-                                     &memory_limit, &allocate, &compare_states))
+    if (!PyArg_ParseTupleAndKeywords(args, kwargs, "O!OOKOpp", keywords, CoreType, &owner, &role_list, &size_list,
+                                     &memory_limit, &allocate, &compare_states, &stores_faults))
         return -1;
     Py_ssize_t role_count, level_count;
     u32 *roles = parse_u32_array(role_list, &role_count);
@@ -52,7 +53,7 @@ static int Graph_init(GraphObject *self, PyObject *args, PyObject *kwargs) {
             PyErr_NoMemory();
         else
             attach_states(self, allocate);
-        self->graph.compares_states = compare_states;
+        self->graph.compares_states = compare_states, self->graph.stores_faults = stores_faults;
     } else if (level_sizes) {
         PyErr_SetString(PyExc_ValueError, "build a graph once, after a search, with one role per transition");
     }
@@ -144,13 +145,14 @@ static bool parse_label(const Graph *graph, PyObject *number, Label *label) {
 static PyObject *Graph_set_query(GraphObject *self, PyObject *args) {
     PyObject *goal_index, *trigger_index, *spare_index;
     Label goal, trigger, spare;
-    int is_recovery, exempt_bounds;
-    if (!PyArg_ParseTuple(args, "pO!OOp", &is_recovery, &PyLong_Type, &goal_index, &trigger_index, &spare_index,
-                          &exempt_bounds) ||
+    int is_recovery, exempt_bounds, outlasts_faults;
+    if (!PyArg_ParseTuple(args, "pO!OOpp", &is_recovery, &PyLong_Type, &goal_index, &trigger_index, &spare_index,
+                          &exempt_bounds, &outlasts_faults) ||
         !parse_label(&self->graph, goal_index, &goal) || !parse_label(&self->graph, trigger_index, &trigger) ||
         !parse_label(&self->graph, spare_index, &spare))
         return NULL;
-    if (!graph_set_query(&self->graph, is_recovery, goal, trigger, spare, exempt_bounds)) return PyErr_NoMemory();
+    if (!graph_set_query(&self->graph, is_recovery, goal, trigger, spare, exempt_bounds, outlasts_faults))
+        return PyErr_NoMemory();
     Py_RETURN_NONE;
 }
 
@@ -217,7 +219,7 @@ static PyMethodDef methods[] = {
     {"position", (PyCFunction)Graph_position, METH_NOARGS, "position() -> number of states"},
     {"next_miss", (PyCFunction)Graph_next_miss, METH_NOARGS, "next_miss() -> (tree, ids) or None"},
     {"set_closure", (PyCFunction)Graph_set_closure, METH_VARARGS, "set_closure(labels, exempt_bounds)"},
-    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, spare, exempt)"},
+    {"set_query", (PyCFunction)Graph_set_query, METH_VARARGS, "set_query(recovery, goal, trigger, spare, *flags)"},
     {"is_triggered", (PyCFunction)Graph_is_triggered, METH_NOARGS, "is_triggered() -> bool"},
     {"decide", (PyCFunction)Graph_decide, METH_VARARGS, "decide(seconds, memory_limit) -> stop reason"},
     {"find_violation", (PyCFunction)Graph_find_violation, METH_NOARGS, "find_violation() -> state or None"},
@@ -230,7 +232,7 @@ static PyMethodDef methods[] = {
 };
 
 static PyType_Slot slots[] = {
-    {Py_tp_doc, "The states of a completed search and all steps between them except faults."},
+    {Py_tp_doc, "The states of a completed search and the steps between them."},
     {Py_tp_methods, methods},
     {Py_tp_init, Graph_init},
     {Py_tp_new, PyType_GenericNew},

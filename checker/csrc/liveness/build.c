@@ -1,8 +1,8 @@
 /* Builds the graph by a second breadth-first search, on all workers.
  *
  * The search shares the stages of search/worker.h up to the successors, and then numbers them instead of inserting
- * them into the visited set. Fault steps discover states but add no edge, and neither do steps that leave the state
- * unchanged or, with symmetry, in its orbit.
+ * them into the visited set. Steps that leave the state unchanged or, with symmetry, in its orbit add no edge. Neither
+ * do fault steps, unless the graph stores them.
  *
  * Misses are rare, because the safety search has filled the tables. A batch with a miss keeps the states that it has
  * discovered, discards its edges and is expanded again.
@@ -20,13 +20,14 @@ static void number_successors(Worker *worker) {
     GraphWorker *builder = worker->context;
     const Graph *graph = builder->graph;
     StateBatch *batch = worker->prefetched;
+    const bool stores_faults = graph->stores_faults;
     u32 numbers[BATCH_SIZE];
     index_intern(builder, batch, numbers);
     GraphEdge *first = buffer_reserve(worker->core, &builder->edges, sizeof *first, BATCH_SIZE), *edge = first;
     for (u32 i = 0; graph->has_loop && i < batch->count; i++) {
         const ParentLink *link = &batch->parent_links[i];
         *edge = (GraphEdge){(u32)link->parent, numbers[i], link->instance};
-        edge += (edge->target != edge->source) & (graph->roles[link->instance] != ROLE_FAULT);
+        edge += (edge->target != edge->source) & ((graph->roles[link->instance] != ROLE_FAULT) | stores_faults);
     }
     builder->edges.count += (size_t)(edge - first);
     worker->prefetched = worker->filling;

@@ -150,6 +150,18 @@ void edges_decode(const GraphWorker *worker, u32 last, DecodedGroup *decoded) {
         decode_edges(worker, graph->instance_bits, bytes, base, edges, edges + count);
 }
 
+/* Removes the fault edges that the current pass must not follow from the cached states of a group. */
+void edges_hide_faults(const Graph *graph, DecodedGroup *decoded) {
+    OutEdge *edges = (OutEdge *)(void *)decoded->edges.items;
+    for (size_t i = 0, next = 0, kept = 0; i < decoded->count; decoded->starts[++i] = kept)
+        for (; next < decoded->starts[i + 1]; next++) {
+            OutEdge edge = edges[next];
+            if (graph->roles[edge.instance] != ROLE_FAULT ||
+                (graph->follows_faults && (!graph->spare || has_bit(graph->spare, edge.target))))
+                edges[kept++] = edge;
+        }
+}
+
 /* Starts the worker's list of edges for a batch that begins at state `first`. If the previous level ended inside that
  * state's group, the list gets the group's edges so far, and the whole group is stored again. */
 void edges_reopen_group(GraphWorker *worker, u32 first) {

@@ -1,4 +1,5 @@
-/* The state graph on which liveness is decided: all reachable states, and the steps between them except faults.
+/* The state graph on which liveness is decided: all reachable states, and the steps between them. Fault steps are
+ * stored only if a query needs them, and only its last pass sees them.
  *
  * The graph is built after the safety search, whose tables and level sizes it reuses. States are numbered level by
  * level; the order within a level depends on thread scheduling, and no result depends on that order.
@@ -138,6 +139,8 @@ typedef struct Graph {
 
     /* The edges. */
     u8 **groups;
+    bool stores_faults;
+    bool follows_faults; /* read_edges includes the faults that end in a `spare` state; see set_follows_faults */
     u32 instance_bits;
     u64 edge_sizes[4], edge_masks[4]; /* by size code: the bytes of an edge, and their bits in a word */
 
@@ -169,6 +172,7 @@ typedef struct Graph {
     u32 target_count;
     Label goal, trigger, spare; /* of a query, which applies where the last two are true; either may be NULL */
     bool is_recovery;
+    bool outlasts_faults; /* the run may take faults between the trigger and its cycle */
     u32 sweep_count; /* sweeps started in this pass; 0 once they have ended */
     bool has_pruned;
     bool needs_rescan; /* the remainder of a pruned component has yet to be visited */
@@ -227,6 +231,7 @@ void edges_choose_layout(Graph *graph);
 void edges_reopen_group(GraphWorker *worker, u32 first);
 void edges_store(GraphWorker *worker, u32 first, u32 end);
 void edges_decode(const GraphWorker *worker, u32 last, DecodedGroup *decoded);
+void edges_hide_faults(const Graph *graph, DecodedGroup *decoded);
 
 static inline EdgeRange select_edges(const DecodedGroup *decoded, u32 state) {
     const OutEdge *edges = (const OutEdge *)(void *)decoded->edges.items;
@@ -242,6 +247,7 @@ static inline EdgeRange read_edges(GraphWorker *worker, u32 state) {
         decoded->count = decoded->first == first ? GROUP_SIZE : state % GROUP_SIZE + 1;
         decoded->first = first;
         edges_decode(worker, first + decoded->count - 1, decoded);
+        if (UNLIKELY(worker->graph->stores_faults)) edges_hide_faults(worker->graph, decoded);
     }
     return select_edges(decoded, state);
 }
@@ -269,7 +275,8 @@ int find_components(Graph *graph, double deadline);
 
 /* queries.c */
 bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_bounds);
-bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds);
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds,
+                     bool outlasts_faults);
 int graph_decide(Graph *graph, double seconds);
 u32 graph_find_violation(Graph *graph);
 bool graph_is_triggered(const Graph *graph);

@@ -5,11 +5,21 @@
  * An eventuality is violated in a state that reaches a fair component of the graph without its goal states. The
  * fairness pass finds those components. If it leaves out states, for strong fairness or because they are at a bound, a
  * run may still pass through them finitely often, so the prefix pass recomputes reachability with them included.
+ * A run may take finitely many faults too, so for `leads_to` the prefix pass also follows the fault edges.
  */
 #include "liveness/graph.h"
 
+/* Shows or hides the fault edges. The groups that the workers have decoded become stale. */
+static void set_follows_faults(Graph *graph, bool follows_faults) {
+    if (graph->follows_faults == follows_faults) return;
+    graph->follows_faults = follows_faults;
+    for (u32 w = 0; w < graph->core->worker_count; w++)
+        for (u32 i = 0; i < CACHED_GROUPS; i++) graph->workers[w].decoded[i].count = 0;
+}
+
 static void start_pass(Graph *graph, int pass) {
     graph->pass = pass;
+    set_follows_faults(graph, pass == PASS_PREFIXES && graph->outlasts_faults);
     start_sweeps(graph);
     start_component_search(graph);
 }
@@ -59,9 +69,10 @@ bool graph_set_closure(Graph *graph, const u32 *labels, u32 count, bool exempt_b
 
 /* Starts a query. For a recovery, the goal must be a closure, and the query is decided at once. With `exempt_bounds`,
  * the fair components of an eventuality exclude the states at a bound. Returns false if memory is exhausted. */
-bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds) {
+bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, Label spare, bool exempt_bounds,
+                     bool outlasts_faults) {
     if (!allocate_marks(graph)) return false;
-    graph->is_recovery = is_recovery, graph->has_pruned = exempt_bounds;
+    graph->is_recovery = is_recovery, graph->has_pruned = exempt_bounds, graph->outlasts_faults = outlasts_faults;
     graph->goal = goal, graph->trigger = trigger, graph->spare = spare;
     /* A goal state is complete and reaches nothing, which removes it from the graph. */
     for (size_t w = 0; !is_recovery && w < label_words(graph); w++) {
@@ -73,7 +84,7 @@ bool graph_set_query(Graph *graph, bool is_recovery, Label goal, Label trigger, 
     return true;
 }
 
-/* Starts the pass that finds the paths to fair components, through pruned states too. */
+/* Starts the pass that finds the paths to fair components, through pruned states and perhaps faults too. */
 static void start_prefix_pass(Graph *graph) {
     for (u32 state = 0; state < graph->state_count; state++)
         if (!(graph->marks[state] & MARK_FAIR))
@@ -91,7 +102,7 @@ static int continue_pass(Graph *graph, double deadline) {
 int graph_decide(Graph *graph, double seconds) {
     double deadline = monotonic_seconds() + seconds;
     int reason = continue_pass(graph, deadline);
-    if (!reason && graph->pass == PASS_FAIRNESS && graph->has_pruned) {
+    if (!reason && graph->pass == PASS_FAIRNESS && (graph->has_pruned || graph->outlasts_faults)) {
         start_prefix_pass(graph);
         reason = continue_pass(graph, deadline);
     }
