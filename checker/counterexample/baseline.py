@@ -2,23 +2,28 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_step, build_trace
 from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.checker.diagnostics import abbreviate_names
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.result import BaselineComparison
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.replay import ReplayedRun
     from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.result import Step, Trace
 
 
 def compare_with_baseline(model: Model[Any], scope: Any, trace: Trace, title: str) -> BaselineComparison:
     """Replay ``trace`` in the bug-free ``scope``; report the first step that differs and the first that is disabled."""
-    replayed = replay_trace(model, scope, trace)
+    replayed = replay_trace(model, scope, trace, by_effect=True)
     steps = build_trace(replayed.evaluator, replayed.states, replayed.path).steps
+    steps = tuple(map(partial(_describe_difference, replayed.evaluator), trace.steps, steps))
     pairs = enumerate(zip(trace.steps, steps, strict=False), 1)
     first_difference = next(
         (number for number, (original, baseline) in pairs if original.words != baseline.words), None
@@ -31,6 +36,30 @@ def compare_with_baseline(model: Model[Any], scope: Any, trace: Trace, title: st
         disabled_reason,
         _describe_alternative_step(replayed, trace.steps[len(steps)]) if disabled_reason else "",
     )
+
+
+def _describe_difference(evaluator: Evaluator, original: Step, baseline: Step) -> Step:
+    """Return ``baseline`` with other words than ``original`` if, and only if, a user's step has another effect.
+
+    The steps of the ZooKeeper models keep their narration. It omits the bookkeeping in which two releases differ.
+    """
+    if not evaluator.model.transitions[original.transition].is_own:
+        return baseline
+    ignored = evaluator.schema.ignored.values()
+    actual, expected = (
+        {change.field: change.after for change in step.changes if change.field not in ignored}
+        for step in (original, baseline)
+    )
+    if actual == expected:
+        return replace(baseline, story=original.story, chosen=original.chosen)
+    if baseline.story and baseline.story != original.story:
+        return baseline
+    effects = [
+        f"sets {field} to {expected[field]}" if field in expected else f"leaves {field} unchanged"
+        for field in actual | expected
+        if actual.get(field) != expected.get(field)
+    ]
+    return replace(baseline, story=f"{baseline.words}, which {abbreviate_names(effects)}")
 
 
 def _describe_alternative_step(replayed: ReplayedRun, disabled: Step) -> str:

@@ -145,6 +145,7 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
         lanes=tuple(name for name in map(evaluator.render_value, concerned) if name in actors_by_name),
         environment=actor is None,
         fault=transition.fault,
+        is_cut_short=evaluator.is_cut_short(before, path_step, after),
         durable=tuple(
             field.label
             for field, old, new in zip(fields, before, after, strict=True)

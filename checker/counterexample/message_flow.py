@@ -40,7 +40,8 @@ def infer_messages(
     """Return the messages that the steps of ``path`` send, receive or lose, in the order in which they were sent."""
     tracker = _MessageTracker(evaluator, states[0])
     for number, (step, before) in enumerate(zip(path, states, strict=False), 1):
-        tracker.replay_step(number, step, before)
+        if not evaluator.is_cut_short(before, step, states[number]):
+            tracker.replay_step(number, step, before)
     return tracker.list_messages()
 
 

@@ -14,6 +14,7 @@ from zabcheck.checker.counterexample.builder import (
     ReplayError,
     build_counterexample,
     diff_states,
+    list_chosen,
 )
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.counterexample.recovery import Continuation, search_continuations
@@ -46,8 +47,10 @@ class ReplayedRun:
     is_unconfirmed: bool = False  # see `confirm_violation`
 
 
-def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
+def replay_trace(model: Model[Any], scope: Any, stored: Trace, *, by_effect: bool = False) -> ReplayedRun:
     """Replay ``stored`` in ``model`` up to the first disabled step, and evaluate its property at the end.
+
+    With ``by_effect``, the choices of a user's step are found by their effect or values, and not by their indices.
 
     Raises:
         UsageError: the model lacks the property, or the scope is invalid.
@@ -59,7 +62,7 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace) -> ReplayedRun:
             hint="run `zabcheck refine` with the same model and bounds, or `zabcheck explore` on the file",
         )
     evaluator = Evaluator(model, scope, build_selection(model, scope, (stored.property,)))
-    path, states, difference, reason = replay_steps(evaluator, stored)
+    path, states, difference, reason = replay_steps(evaluator, stored, by_effect=by_effect)
     prop, trace = model.properties[model.property_name(stored.property)], None
     if not reason:
         trace, reason = _check_violation(evaluator, prop, stored, path, states)
@@ -150,7 +153,9 @@ def build_violation_context(
     return ViolationContext(trace.property, reproduces_in, variants, iterate_states)
 
 
-def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], list[State], str, str]:
+def replay_steps(
+    evaluator: Evaluator, stored: Trace, *, by_effect: bool = False
+) -> tuple[list[PathStep], list[State], str, str]:
     """Replay the steps of ``stored``; return the path, its states, the first difference, and why it stopped early."""
     root_index = find_initial_index(evaluator, stored.initial)
     difference = "the initial state differs" if root_index is None else ""
@@ -160,7 +165,10 @@ def replay_steps(evaluator: Evaluator, stored: Trace) -> tuple[list[PathStep], l
     ]
     prerequisites = PrerequisiteTracker(evaluator)
     for number, step in enumerate(stored.steps, 1):
-        match = _match_step(evaluator, states[-1], step)
+        is_own = by_effect and evaluator.model.transitions[step.transition].is_own
+        match = (is_own and _match_effect(evaluator, states[-1], step)) or _match_step(
+            evaluator, states[-1], step
+        )
         if isinstance(match, str) and (instances := _list_instances(evaluator, step)):
             if prerequisites.skip_if_taken(instances[0]):
                 continue
@@ -230,6 +238,19 @@ def _match_step(evaluator: Evaluator, state: State, step: Step) -> tuple[PathSte
     if not enabled:
         return "is not enabled" if candidates else "does not exist in the model"
     return max(enabled, key=lambda match: _has_effect(evaluator, state, match[1], step))
+
+
+def _match_effect(evaluator: Evaluator, state: State, step: Step) -> tuple[PathStep, State] | None:
+    """Return the step with the stored effect, or else with the stored values. A variant can change the options."""
+    enabled = [
+        (PathStep(instance, choices), after)
+        for instance in _list_instances(evaluator, step)
+        for choices, after in evaluator.successors(state, instance)
+    ]
+    matches = [match for match in enabled if _has_effect(evaluator, state, match[1], step)] or [
+        match for match in enabled if list_chosen(evaluator, state, match[0]) == step.chosen
+    ]
+    return max(matches, key=lambda match: match[0].choices == step.choices, default=None)
 
 
 def _has_effect(evaluator: Evaluator, before: State, after: State, step: Step) -> bool:

@@ -274,8 +274,9 @@ class Model(Generic[C]):
         kind: PropertyKind,
         when: Callable[..., Any] | None = None,
         spare_bounds: Callable[[Any], Any] | None = None,
-        outlasts_faults: bool = False,
         /,
+        *,
+        outlasts_faults: bool = False,
         **about: Unpack[PropertyOptions[C]],
     ) -> Callable[[F], F]:
         """Return a decorator that registers a predicate as a property of this kind."""
@@ -349,8 +350,8 @@ class Model(Generic[C]):
         """Register a predicate that becomes true on every fair run without faults, from every reachable state.
 
         ``when``, a predicate with the same parameters, restricts the states from which that is required. After a
-        fault, the goal is thus required only if ``when`` is true again, unlike in `leads_to`. ``spare_bounds`` is as for
-        `recoverable`.
+        fault, the goal is thus required only if ``when`` is true again, unlike in `leads_to`. ``spare_bounds`` is as
+        for `recoverable`.
         """
         return self._declare_property(PropertyKind.EVENTUALLY, when, spare_bounds, **about)
 
@@ -367,7 +368,9 @@ class Model(Generic[C]):
         The property takes its name and docstring from ``goal``. A run may have finitely many faults and interventions,
         also after ``condition``. ``spare_bounds`` is as for `recoverable`, and must also be true after each of those.
         """
-        self._declare_property(PropertyKind.EVENTUALLY, condition, spare_bounds, True, **about)(goal)
+        self._declare_property(
+            PropertyKind.EVENTUALLY, condition, spare_bounds, outlasts_faults=True, **about
+        )(goal)
 
     def refines(
         self, specification: Model[Any], *, scope: Callable[[C], Any] | None = None

@@ -84,7 +84,10 @@ class BoundReached(NotEnabled):
 
 
 class StepContext(Protocol):
-    """The evaluator of the current step, which resolves `choose` calls and records failed assertions."""
+    """The evaluator of the current step, which resolves `choose` calls and records failed assertions.
+
+    A context that checks assertions also has the method `AssertionLog.lift_bound`.
+    """
 
     def choose(self, count: int) -> int:
         """Return the index, below ``count``, of the option to take."""
@@ -135,7 +138,9 @@ def require_bound(condition: object, name: str = "") -> None:
         check_argument(condition, "require_bound")
     if not condition:
         reached_bound[:] = [BoundReached(name)]
-        raise reached_bound[0]
+        lift_bound = getattr(_step_context, "lift_bound", None)
+        if not (lift_bound and lift_bound()):
+            raise reached_bound[0]
 
 
 def choose(options: Iterable[T]) -> T:
@@ -327,7 +332,7 @@ class Assertion:
     """A named property that is checked in the middle of a step ("during-action check").
 
     Declare it with `Model.assertion` and call `check` in a transition. A failure is reported as a violation in the
-    state that the step leads to.
+    state that the step leads to. For a step that is disabled after the failure, see `evaluation.assertion_log`.
     """
 
     def __init__(self, name: str, sentence: str, source: str = "") -> None:

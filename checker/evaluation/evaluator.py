@@ -27,6 +27,7 @@ from zabcheck.checker.dsl.primitives import (
 )
 from zabcheck.checker.dsl.values import Exact, is_same_value, make_unique_renderer, render, render_repr
 from zabcheck.checker.errors import CheckerError, ContractError, locate_caller, set_origin
+from zabcheck.checker.evaluation.assertion_log import AssertionLog
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
 from zabcheck.checker.evaluation.model_calls import call_property, call_transition
@@ -343,6 +344,8 @@ class Evaluator:
         self.poll = poll
         # Names of the assertions that enabled steps have evaluated.
         self.checked_assertions: set[str] = set()
+        self.assertion_log = AssertionLog(selection)
+        self.lift_bound = self.assertion_log.lift_bound
         # Whether `require_bound` has disabled a step that liveness may use.
         self.has_reached_bound = False
         where, subject = model.initial_location, "the @model.initial function"
@@ -415,14 +418,15 @@ class Evaluator:
 
     def fail(self, name: str) -> None:
         """Record a failed assertion in the successor state, if the assertion is selected."""
-        if name in self.selection.assertions:
+        if self.assertion_log.record(name):
             self._accessor.apply(self.schema.failed_index, _add_member, (name,))
 
     def successors(self, state: State, instance: Instance) -> Iterator[tuple[tuple[int, ...], State]]:
         """Yield ``(choices, successor)`` for every combination of choices that enables ``instance`` in ``state``."""
         transition = self.model.transitions[instance.name]
-        accessor = self._accessor
+        accessor, log = self._accessor, self.assertion_log
         for _ in self._choices.iterate_runs():
+            log.begin(instance.name)
             accessor.values = list(state)
             if self.selection.clears_failed_assertions:
                 accessor.write(self.schema.failed_index, frozenset())
@@ -435,18 +439,39 @@ class Evaluator:
                 run_transition(
                     self.selection.constraints, transition, instance, self._proxy, self._read_only_proxy
                 )
-                if self.selection.step_properties:
+                if self.selection.step_properties and not log.is_past_bound:
                     with attribute_errors_to(transition):
                         self._check_step_properties(state)
             except NotEnabled:
-                continue
+                if not (log.failed and log.finish(is_disabled=True)):
+                    continue
+            except ContractError as error:
+                if not log.excuses(error):
+                    raise
             finally:
                 set_step_context(previous)
                 if reached_bound:
                     self._last_bound = reached_bound[0]
                     self.has_reached_bound |= instance.name not in self.selection.unreliable
-            self.checked_assertions |= checked_assertions
+            if log.failed and log.finish(is_disabled=False):
+                self._cut_short(state)
+            else:
+                self.checked_assertions |= checked_assertions
             yield self._choices.taken, State(accessor.values)
+
+    def _cut_short(self, state: State) -> None:
+        """Undo the writes of the latest run from ``state``, and keep its failed assertions."""
+        index = self.schema.failed_index
+        earlier = frozenset() if self.selection.clears_failed_assertions else state[index]
+        self._accessor.values = list(state)
+        self._accessor.write(index, earlier.union(self.assertion_log.failed))
+
+    def is_cut_short(self, before: State, step: PathStep, after: State) -> bool:
+        """Return whether ``step`` is enabled only to show an assertion that fails before a false bound."""
+        if not after[self.schema.failed_index]:
+            return False
+        self.take_step(before, step)
+        return self.assertion_log.is_past_bound
 
     @property
     def latest_run(self) -> tuple[tuple[int, ...], State]:

@@ -17,6 +17,7 @@ from zabcheck.checker.dsl.primitives import (
     set_step_context,
 )
 from zabcheck.checker.dsl.values import is_same_value
+from zabcheck.checker.evaluation.assertion_log import AssertionLog
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
     DirectAccessor,
@@ -138,6 +139,8 @@ class IncrementalEvaluator:
         self.changed: dict[int, Any] = {}
         self.failed: list[str] = []
         self.checked_assertions: set[str] = set()
+        self.assertion_log = AssertionLog(selection)
+        self.lift_bound = self.assertion_log.lift_bound
         # The transition instances that liveness may use.
         self.reliable = frozenset(
             number
@@ -170,7 +173,7 @@ class IncrementalEvaluator:
 
     def fail(self, name: str) -> None:
         """Record a failed assertion, if it is selected."""
-        if name in self.selection.assertions:
+        if self.assertion_log.record(name):
             self.failed.append(name)
 
     def take_first(self, numbers: Iterable[int], prefer: Callable[[int, int], int]) -> NumberedStep | None:
@@ -244,9 +247,10 @@ class IncrementalEvaluator:
     def _run_until_enabled(self, number: int) -> bool:
         """Run an instance with its remaining combinations of choices until it is enabled, and keep those writes."""
         transition, instance = self._transitions[number]
-        accessor, self._running = self._accessor, number
+        accessor, log, self._running = self._accessor, self.assertion_log, number
         while True:
-            self._taken, self.failed = [], []
+            self._taken, self.failed, is_disabled = [], [], False
+            log.begin(instance.name)
             checked_assertions.clear()
             try:
                 if self._checks_rules:
@@ -255,20 +259,24 @@ class IncrementalEvaluator:
                     reached_bound.clear()
                     instance.function(self._proxy, *instance.arguments)
             except NotEnabled:
-                pass
-            except Exception:
-                with attribute_errors_to(transition):
-                    raise
-            else:
+                is_disabled = True
+            except Exception as error:
+                if not log.excuses(error):
+                    with attribute_errors_to(transition):
+                        raise
+            if reached_bound:
+                self._bounded.add(number)
+            if log.failed and log.finish(is_disabled=is_disabled):
+                self._undo()
+                self.changed = {}
+                return True
+            if not is_disabled:
                 values, overwritten = accessor.values, accessor.overwritten
                 self.changed = {i: old for i, old in overwritten.items() if not is_same_value(old, values[i])}
                 self.checked_assertions |= checked_assertions
                 if self.changed or self.failed or self._is_self_loop(transition):
                     return True
                 accessor.reads.update(overwritten)  # the same writes have an effect once these fields change
-            finally:
-                if reached_bound:
-                    self._bounded.add(number)
             if accessor.overwritten:
                 self._undo()
             if not (self._taken and self._choices.advance()):
@@ -292,7 +300,8 @@ class IncrementalEvaluator:
         """Check the step properties on the step that has just run, and make its successor the current state."""
         self._invalidate(self.changed)
         reads = self._accessor.reads
-        for number in sorted(self.stale.intersection(self._step_properties)):
+        checked = () if self.assertion_log.is_past_bound else self._step_properties
+        for number in sorted(self.stale.intersection(checked)):
             reads.clear()
             prop, instance = self._step_properties[number]
             if not evaluate_property(prop, instance, self._before_proxy, self._read_only_proxy):

@@ -50,6 +50,7 @@ class _ChoiceRecorder:
 
     def __enter__(self) -> list[int]:
         self._context: Any = set_step_context(self)
+        self.lift_bound = getattr(self._context, "lift_bound", None)
         self._taken: list[int] = []
         return self._taken
 
@@ -69,8 +70,8 @@ def _call_with_tracking(instance: Instance, state: Any, probe: SharingProbe) -> 
     groups_after = probe.require_same_behavior(instance, (probe.accessor,))
     with _ChoiceRecorder() as taken:
         result = instance.function(state, *instance.arguments)
-    options = groups_after[tuple(taken)]
-    probe.accessor.write(probe.index, choose(options) if len(options) > 1 else next(iter(options)))
+    if options := groups_after.get(tuple(taken)):  # a run that goes on past a bound has none
+        probe.accessor.write(probe.index, choose(options) if len(options) > 1 else next(iter(options)))
     return result
 
 

@@ -36,7 +36,7 @@ T = TypeVar("T")
 
 
 class StepSelector(BranchSelector, SelectingContext):
-    """The step context of the transitions that may be split. They run on ``proxy``; ``fail`` records an assertion."""
+    """The step context of the transitions that may be split. They run on ``proxy``; see also `StepContext`."""
 
     def __init__(
         self,
@@ -44,6 +44,7 @@ class StepSelector(BranchSelector, SelectingContext):
         tracker: TrackingAccessor,
         proxy: Any,
         fail: Callable[[str], None],
+        lift_bound: Callable[[], bool],
         mappings: list[dict[Id, Id]],
     ) -> None:
         super().__init__(interner, tracker)
@@ -51,7 +52,7 @@ class StepSelector(BranchSelector, SelectingContext):
         self._id_sets = frozenset(
             frozenset(m[i] for m in mappings) for i in mappings[-1] if len(mappings) > 1
         )
-        self._proxy, self.fail = proxy, fail
+        self._proxy, self.fail, self.lift_bound = proxy, fail, lift_bound
         self._is_labeled = False
         # Whether the latest run split a choice, and whether it met other options than its image expected.
         self.has_split_set = self._has_diverged = False

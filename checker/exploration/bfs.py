@@ -55,6 +55,7 @@ class InterpretedSearch:
             if (index := self.problem.outcome_index) is not None:
                 stats.outcomes = {state[index] for state in self.visited}
             stats.checked_assertions = evaluator.checked_assertions
+            stats.discarded_failures = evaluator.assertion_log.discarded
             stats.has_reached_bound = evaluator.has_reached_bound
             check_liveness(self.problem, stats, self._build_graph)
         return stats

@@ -227,7 +227,8 @@ class PlainComparison:
         successors = []
         try:
             for successor in self.evaluator.successors(pair.state, instance):
-                successors.append(successor)  # noqa: PERF402 - keeps the items before an exception
+                if not self.evaluator.assertion_log.is_past_bound:  # a plain run ends at the bound
+                    successors.append(successor)  # noqa: PERF401 - keeps the items before an exception
         except _TooManyRuns:
             return successors, False
         return successors, True

@@ -101,6 +101,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *(r for r in on_pass if not isinstance(r, Suggestion) and not _concerns_unchecked(r, problem)),
         *(_describe_unchecked(problem) if verdict == "holds" or (stats.walks and may_hold) else ()),
         *_describe_empty_domains(problem),
+        *_describe_discarded_failures(stats),
         *_describe_low_coverage(problem, stats),
         *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"),
         *group_by_reason(RemarkKind.UNDECIDED, undecided, "undecided"),
@@ -115,6 +116,7 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *(_describe_bounded_liveness(problem, holding) if constraints or stats.has_reached_bound else ()),
         *(_describe_unconfirmed(stats.walks.unconfirmed) if stats.walks and may_hold else ()),
         *_describe_starvation(hits[p.name] for p in reported),
+        *_describe_cut_steps(traces),
         *model_remarks,
     )
     result = CheckResult(
@@ -218,6 +220,25 @@ def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:
         if t.name not in instantiated and not t.is_shipped
     }
     return group_by_reason(RemarkKind.WARNING, reasons)
+
+
+def _describe_discarded_failures(stats: SearchStats) -> Iterator[Remark]:
+    """Yield a warning on each assertion that is not violated, but failed in a step that a guard then disabled."""
+    for name, transition in sorted(stats.discarded_failures):
+        if name not in stats.hits:
+            yield Remark(
+                RemarkKind.WARNING,
+                f"the assertion {name} fails in {transition}, but a later guard disables that step, so the failure "
+                "does not count; move the guard up, above the assertion",
+            )
+
+
+def _describe_cut_steps(traces: Iterable[Trace]) -> Iterator[str]:
+    """Yield a remark on each last step that is shown without its effect."""
+    for trace in traces:
+        if trace.steps and trace.steps[-1].is_cut_short:
+            step = trace.steps[-1].label
+            yield f"{trace.property} fails before a bound disables {step}, so that step is shown without its effect"
 
 
 def _describe_low_coverage(problem: Problem, stats: SearchStats) -> tuple[Remark, ...]:

@@ -562,6 +562,7 @@ class NativeSearch:
             symmetric_states=statistics["orbit_states"] if options.symmetry else None,
             varying_fields=self._find_changing_fields(),
             checked_assertions=self.builder.checked_assertions,
+            discarded_failures=self.builder.discarded_failures,
         )
         self.session.copy_counters(stats)
         if (index := self.problem.outcome_index) is not None:

@@ -47,6 +47,12 @@ class _Migration:
         self._newly_watched = {slot for slot, owner in enumerate(before.owner) if owner in watched}
         # An operation on a whole set is deferred if the set has one part, but reads all parts if it has several.
         self._trees_with_new_reads = {tree for tree, index in old.discarded_writes if index in self._split}
+        # The outcomes of steps that are disabled, or may be cut short (see `AssertionLog`).
+        self._outcomes_without_writes = {FALSE}.union(
+            leaf
+            for leaf, writes in old.leaf_writes.items()
+            if [w[0] for w in writes] == [before.failed_index]
+        )
         coarsened = old.layout.finely_split - new.layout.finely_split
         coarsened |= old.layout.splittable_steps - new.layout.splittable_steps
         self._dropped_trees = {
@@ -73,7 +79,7 @@ class _Migration:
                 return None if (path := self._translate_path(subject)) is None else (tag, path)
             case "members":
                 return None if subject in self._split else record
-            case "checked" | "discarded" | "shared":
+            case "checked" | "discarded" | "failure" | "shared":
                 return record
         return (
             None  # "watched" is now part of the layout; the other records describe a resumed search's states
@@ -101,7 +107,9 @@ class _Migration:
         )
 
     def _translate_outcome(self, tree: int, path: Path, outcome: int) -> tuple[Any, ...] | None:
-        if tree in self._dropped_trees or (outcome == FALSE and tree in self._trees_with_new_reads):
+        if tree in self._dropped_trees or (
+            outcome in self._outcomes_without_writes and tree in self._trees_with_new_reads
+        ):
             return None
         # A leaf omits a write that restores the value that was read, but step properties are evaluated after it.
         if outcome >= 0 and (outcome not in self._leaves or not self._newly_watched.isdisjoint(path[::2])):

@@ -29,6 +29,7 @@ from zabcheck.checker.dsl.primitives import (
 from zabcheck.checker.dsl.values import IdentityCache
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation import ignored_fields
+from zabcheck.checker.evaluation.assertion_log import AssertionLog
 from zabcheck.checker.evaluation.conjunct_images import NoImageError
 from zabcheck.checker.evaluation.conjuncts import ConjunctEvaluator
 from zabcheck.checker.evaluation.evaluator import (
@@ -116,6 +117,10 @@ class TableBuilder(ValueInterner):
         self.miss_count = 0
         # Names of the assertions that some enabled step has evaluated.
         self.checked_assertions: set[str] = set()
+        self._assertion_log = AssertionLog(self.selection)
+        self.lift_bound = self._assertion_log.lift_bound
+        # The journal's part of `AssertionLog.discarded`.
+        self.discarded_failures: set[tuple[str, str]] = set()
         # Predicates that are true in some state.
         self.satisfied_trees: set[int] = set()
         # Paths on which `require_bound` disabled a transition other than a fault.
@@ -154,7 +159,9 @@ class TableBuilder(ValueInterner):
             layout.finely_split,
             is_symmetric=len(mappings) > 1,
         )
-        self._selector = StepSelector(self, self._tracker, self._state_proxy, self.fail, mappings)
+        self._selector = StepSelector(
+            self, self._tracker, self._state_proxy, self.fail, self.lift_bound, mappings
+        )
         # The transitions that have split a `choose` over a set. Their runs are memoized one at a time.
         self.split_steps: set[str] = set()
         # Those with a run that does not commute with the symmetry group, although the whole transition does.
@@ -337,6 +344,11 @@ class TableBuilder(ValueInterner):
         self.journal.append(("checked", names))
         self.checked_assertions |= names
 
+    def _add_failure(self, assertion: str, transition: str) -> None:
+        """Record that an assertion failed in a step that a guard then disabled."""
+        self.journal.append(("failure", assertion, transition))
+        self.discarded_failures.add((assertion, transition))
+
     def _add_shared(self, tree: int) -> None:
         """Record that sharing was possible after an evaluation of ``tree``, which a later run does not repeat."""
         self.journal.append(("shared", tree))
@@ -359,7 +371,7 @@ class TableBuilder(ValueInterner):
 
     def fail(self, name: str) -> None:
         """Add a failed assertion to the successor state, if that assertion is being checked."""
-        if name in self.selection.assertions:
+        if self._assertion_log.record(name):
             self._tracker.apply(self.schema.failed_index, _add_member, (name,))
 
     def _evaluate_transition(
@@ -386,7 +398,8 @@ class TableBuilder(ValueInterner):
 
     def _run_step(self, tree: int, ids: StateIds) -> int:
         """Run a transition with the current choices, and return its leaf, `FALSE` or `BOUND`."""
-        instance, tracker = self.selection.transitions[tree], self._tracker
+        instance, tracker, log = self.selection.transitions[tree], self._tracker, self._assertion_log
+        log.begin(instance.name)
         declared = self.evaluator.model.transitions[instance.name]
         tracker.begin(ids)
         if self.selection.clears_failed_assertions:
@@ -403,28 +416,49 @@ class TableBuilder(ValueInterner):
                 )
             finally:
                 self.whole_set_reads.finish_run(tracker.fully_read)
-            with attribute_errors_to(declared):
-                self._check_step_properties()
+            if not log.is_past_bound:
+                with attribute_errors_to(declared):
+                    self._check_step_properties()
             is_enabled = True
         except NotEnabled:
             pass
-        except ContractError:
-            if self._selector.abandoned_at is None:
+        except ContractError as error:
+            is_enabled = log.excuses(error)
+            if not is_enabled and self._selector.abandoned_at is None:
                 raise
         if self._selector.abandoned_at is not None:
-            is_enabled = False
-        elif reached_bound and declared.name not in self.selection.unreliable:
+            self._note_discarded_writes(tree)
+            return FALSE
+        if reached_bound and declared.name not in self.selection.unreliable:
             self._add_bound(tuple(tracker.path))
             if_disabled = BOUND
-        if not is_enabled:
-            for index in (*tracker.assigned, *tracker.applied):
-                if index in self.partitions.slots:
-                    self._add_discarded(tree, index)
+        if log.failed and log.finish(is_disabled=not is_enabled):
+            self._cut_short(tree)
+        elif not is_enabled:
+            self._note_discarded_writes(tree)
+            for failure in sorted(log.discarded - self.discarded_failures) if log.failed else ():
+                self._add_failure(*failure)
             return if_disabled
         if not checked_assertions <= self.checked_assertions:
             self._add_checked(checked_assertions - self.checked_assertions)
         with attribute_errors_to(declared):
             return self._intern_leaf(ids, declared)
+
+    def _note_discarded_writes(self, tree: int) -> None:
+        for index in (*self._tracker.assigned, *self._tracker.applied):
+            if index in self.partitions.slots:
+                self._add_discarded(tree, index)
+
+    def _cut_short(self, tree: int) -> None:
+        """Undo the writes of the step just taken, and keep its failed assertions; see `AssertionLog`."""
+        tracker, index = self._tracker, self.schema.failed_index
+        self._note_discarded_writes(tree)
+        tracker.assigned, tracker.applied = {}, {}
+        checked_assertions.clear()
+        if self.selection.clears_failed_assertions:
+            tracker.write(index, frozenset())
+        for name in self._assertion_log.failed:
+            tracker.apply(index, _add_member, (name,))
 
     def _check_step_properties(self) -> None:
         """Evaluate the step properties on the step just taken, and record failures in the successor.

@@ -57,6 +57,7 @@ class Tally:
     exercised: set[str] = field(default_factory=set)
     pending: set[str] = field(default_factory=set)
     confirmed: set[str] = field(default_factory=set)
+    discarded_failures: set[tuple[str, str]] = field(default_factory=set)
     exemptions: dict[str, str] = field(default_factory=dict)
     drawn: dict[str, set[Any]] = field(default_factory=dict)  # by option: its values
     may_share: bool = False  # see `Sharing.is_possible`
@@ -76,6 +77,7 @@ class Tally:
         self.exercised |= later.exercised
         self.pending |= later.pending
         self.confirmed |= later.confirmed
+        self.discarded_failures |= later.discarded_failures
         self.exemptions |= later.exemptions
         for name, values in later.drawn.items():
             self.drawn.setdefault(name, set()).update(values)
@@ -121,6 +123,7 @@ class RandomSimulation:
         problem.schema.sharing.is_possible |= tally.may_share
         note_sampled_dicts(tally.sampled_dicts)
         stats.generated, stats.fired, stats.terminal = tally.fired.total(), tally.fired, tally.terminal
+        stats.discarded_failures = tally.discarded_failures
         self._record_traces(stats, failure, witness)
         if not failure:
             reason = self._record_undecided(stats, reason)
@@ -276,6 +279,7 @@ def _count_walk(number: int, options: Any, problem: Problem, walk: Walk, exercis
         exercised={prop.name for prop in others} - idle.keys(),
         pending=walk.pending,
         confirmed=walk.confirmed,
+        discarded_failures=walk.discarded_failures,
         exemptions=dict(selection.exemptions),
         drawn={name: {value} for name, value in options.items()},
         may_share=problem.schema.sharing.is_possible,

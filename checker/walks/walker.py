@@ -62,6 +62,7 @@ class Walk:
     # As in `SearchStats`.
     varying_fields: set[int] = field(default_factory=set)
     checked_assertions: set[str] = field(default_factory=set)
+    discarded_failures: set[tuple[str, str]] = field(default_factory=set)
     triggered: set[str] = field(default_factory=set)
     pending: set[str] = field(default_factory=set)  # liveness properties whose goal was required and false
     confirmed: set[str] = field(default_factory=set)  # those of them whose goal it then reached
@@ -176,6 +177,7 @@ class Walker:
         self.walk.varying_fields.update(index for index, pair in pairs if root and not is_same_value(*pair))
         self._current.load(initial[root])
         self._current.checked_assertions = self.walk.checked_assertions
+        self._current.assertion_log.discarded = self.walk.discarded_failures
         self._history = History(self._current, self.walk.steps)
         self._check_state(self._watched)
 

@@ -75,6 +75,8 @@ def _is_valid(record: tuple[Any, ...], fields: int, max_options: int) -> bool:
             valid = _is_path(path, max_options)
         case ("shared", tree):
             valid = _are_indexes((tree,))
+        case ("failure", str(), str()):
+            valid = True
         case ("checked", set(names)):
             valid = all(type(name) is str for name in names)
         case _:

@@ -2,7 +2,7 @@
 
 The faulty step is the first one that the proved abstract protocol (`zabcheck prove`) forbids. If there is none, it is
 the first step that the *baseline*, the same model without its bugs, disables or executes differently. Failing that, it
-is the last step.
+is the last step. The ZooKeeper models can differ in harmless ways, so in them a disabled step takes precedence.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.dsl.model import has_user_code
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options, Problem
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
@@ -52,6 +53,12 @@ def locate_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) ->
         # Prefer the variant's description to a reason that exists only in the abstract protocol's own terms.
         has_plain_reason = violation.plain not in violation.reasons
         reason = violation.plain if has_plain_reason or not reason else reason
+    elif (
+        baseline
+        and baseline.parted
+        and query.model.transitions[trace.steps[baseline.parted - 1].transition].is_own
+    ):
+        number = baseline.parted
     elif baseline:
         number = (
             len(baseline.steps) + 1
@@ -103,7 +110,17 @@ def _replay_on_baseline(query: Query, trace: Trace) -> BaselineComparison | None
     scope = query.model.without_bugs(query.scope)
     if scope == query.varied_scope:
         return None
-    return compare_with_baseline(query.model, scope, trace, "with the proposed fixes")
+    return compare_with_baseline(query.model, scope, trace, _name_baseline(query, scope))
+
+
+def _name_baseline(query: Query, scope: object) -> str:
+    """Return the title of the baseline with this scope. Only the built-in models have proposed fixes."""
+    model = query.model
+    if not (has_user_code(model) or any(transition.is_own for transition in model.transitions.values())):
+        return "with the proposed fixes"
+    if scope != query.scope:  # `Model.flawless` has removed more than the variants
+        return "without the bugs"
+    return "without the variants" if len(query.variants) > 1 else "without the variant"
 
 
 def _find_refinement_violation(query: Query, trace: Trace) -> RefinementViolation | None:
