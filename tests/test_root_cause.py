@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import re
+from dataclasses import dataclass
 from typing import Any
 
 import pytest
 
 import zabcheck
-from zabcheck.checker import KnownBug
+from zabcheck.checker import KnownBug, Model, choose, ignored, narrate, require
 from zabcheck.checker.dsl.model import ViolationContext
+from zabcheck.cli.main import main
 from zabcheck.model import zookeeper
 
 
@@ -105,3 +108,86 @@ def test_a_trace_that_also_fails_in_fixed_has_no_known_bug() -> None:
     violation = ViolationContext("CommittedLogDurability", reproduces_in=lambda _: True)
     remarks = zookeeper.model.remarks_on(zookeeper.Scope(release="3.9.5"), violation)
     assert not [remark for remark in remarks if isinstance(remark, KnownBug)]
+
+
+@dataclass(frozen=True)
+class Scope:
+    has_bug: bool = False
+
+
+@ignored("notes")
+@dataclass
+class State:
+    scope: Scope
+    phase: int = 0
+    vote: int | None = None
+    notes: int = 0
+
+
+def check_voter(vote, crash):
+    """Step 1 votes, step 2 crashes, step 3 idles, and step 4 votes again if the crash has erased the vote."""
+    model = Model("voter", "One vote", Scope)
+    model.initial(State)
+    model.invariant(name="votes_once")(lambda s: s.phase < 4)
+    model.variant("forgets", "The vote is forgotten")(lambda scope: Scope(has_bug=True))
+
+    @model.transition()
+    def step(s):
+        [vote, crash, lambda s: None, lambda s: require(s.vote is None)][s.phase](s)
+        s.phase += 1
+
+    return zabcheck.check(model, variant="forgets")
+
+
+def vote(s):
+    s.vote = 1
+
+
+def vote_with_another_index(s):
+    s.vote = choose((1, 2) if s.scope.has_bug else (2, 1))
+    require(s.vote == 1)
+
+
+def vote_with_another_choice(s):
+    require(not (s.scope.has_bug and choose((True, False))))
+    s.vote = 1
+
+
+def vote_with_other_notes(s):
+    s.vote, s.notes = 1, int(s.scope.has_bug)
+
+
+def vote_with_other_words(s):
+    narrate(lambda: f"votes, with has_bug = {s.scope.has_bug}")
+    s.vote = 1
+
+
+def crash(s):
+    if s.scope.has_bug:
+        s.vote = None
+
+
+def narrated_crash(s):
+    narrate(lambda: "crashes")
+    crash(s)
+
+
+@pytest.mark.parametrize(
+    "first",
+    [vote, vote_with_another_index, vote_with_another_choice, vote_with_other_notes, vote_with_other_words],
+)
+@pytest.mark.parametrize(("second", "words"), [(crash, "step"), (narrated_crash, "crashes")])
+def test_the_cause_in_a_users_model_is_the_first_step_with_another_effect(first, second, words):
+    trace = check_voter(first, second).counterexample
+    assert (len(trace.steps), trace.followed.turning_point, trace.compared.parted) == (4, 2, 2)
+    assert trace.followed.expected == f"{words}, which leaves vote unchanged"
+    assert trace.compared.title == "without the variant"
+
+
+def test_the_report_of_an_example_speaks_of_its_variant(tmp_path, capsys):
+    page = tmp_path / "run.html"
+    main(["check", "peterson", "--variant", "impolite", "--html", str(page)])
+    assert "Expected: give way (2), which leaves turn unchanged" in capsys.readouterr().out
+    text = " ".join(page.read_text(encoding="utf-8").split())
+    assert "Without the variant, the trace first differs at step 5" in text
+    assert not re.search("remed|proposed fixes", text)

@@ -47,6 +47,14 @@ class LivenessOracle:
             ]
             for state in search.visited
         }
+        self.successors = {
+            state: {
+                after
+                for i in self.problem.selection.transitions
+                for _, after in evaluator.successors(state, i)
+            }
+            for state in search.visited
+        }
         ever_enabled = {i for steps in self.steps.values() for i, _ in steps}
         self.strong = [i for i in self.fair if transitions[i.name].fair == "strongly" and i in ever_enabled]
 
@@ -55,7 +63,13 @@ class LivenessOracle:
         goals = self._where(liveness.goal)
         triggered = set(self.steps) if liveness.when is None else self._where(liveness.when)
         recovery = liveness.prop.kind is PropertyKind.RECOVERY
-        bad = triggered - self._can_reach(goals) if recovery else triggered & self._can_avoid(goals)
+        failing = set(self.steps) - self._can_reach(goals) if recovery else self._can_avoid(goals)
+        if liveness.prop.outlasts_faults:
+            inside = set(self.steps) - goals
+            failing = fixpoint(
+                failing, lambda states: states | {s for s in inside if self.successors[s] & states}
+            )
+        bad = triggered & failing
         return min((self.level[state] for state in bad), default=None)
 
     def _where(self, predicate: int) -> set[Any]:

@@ -218,3 +218,18 @@ def test_an_old_name_in_a_checkpoint_imports_nothing(monkeypatch):
     with pytest.raises(pickle.UnpicklingError):
         unpickler.find_class("zabcheck.model.zab.messages", "Former")
     assert looked_up == []
+
+
+@pytest.mark.parametrize(
+    ("name", "requeues", "verdict", "states"),
+    [("05ed105f-job-queue", 0, "violated", 73), ("05ed105f-job-queue-requeues", 1, "holds", 81)],
+)
+def test_a_checkpoint_of_a_model_with_leads_to_resumes_to_the_corrected_verdict(
+    tmp_path, name, requeues, verdict, states
+):
+    """Written with ``--max-depth 5``. That release counted the same states, but passed both."""
+    model, scope = load_model(NETWORK.with_name("job_queue.py")), {"requeues": requeues}
+    resumed = native(model, scope, resume=unpack(name, tmp_path))
+    assert f"resumed {tmp_path / 'search'} at 19 states" in resumed.notes
+    assert (resumed.verdict, resumed.distinct_states) == (verdict, states)
+    assert facts(resumed) == facts(native(model, scope))

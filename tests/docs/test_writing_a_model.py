@@ -119,3 +119,10 @@ def test_the_error_messages_match_the_checker(
         assert main(["check", "./model.py", "--no-cache", "--max-states", "1000"]) == 2
         printed = capsys.readouterr().err
         assert matches_output(shown, printed), printed
+
+
+def test_only_leads_to_finds_the_lost_job(chapter: Any) -> None:
+    result = check(chapter.queue, chapter.Scope(), Options(all_violations=True))
+    assert result.properties["done_without_faults"].verdict == "holds"
+    assert result.counterexample.property == "never_lost"
+    assert [step.transition for step in result.counterexample.steps] == ["work", "lose"]

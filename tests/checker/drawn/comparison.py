@@ -19,7 +19,7 @@ from tests.checker.drawn.trial import Disagreement, Trial
 from tests.checker.drawn.walks import FEW_WALKS, compare_walks, format_walk_flags
 
 
-def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
+def run_trial(seed, folder, *, warms_caches=False, starts_processes=False, searches_only=False):
     """Return the finished `Trial` of ``seed``, whose files are in the empty ``folder``."""
     trial = Trial(seed, folder, warms_caches=warms_caches)
     with ExitStack() as stack:
@@ -31,7 +31,8 @@ def run_trial(seed, folder, *, warms_caches=False, starts_processes=False):
         if not starts_processes:
             stack.enter_context(run_checks_in_process())
         with _report_crash(trial):
-            _compare_everything(trial)
+            trial.observed.update(_list_features(trial.full_answer))
+            (compare_searches if searches_only else _compare_everything)(trial)
     return trial
 
 
@@ -62,6 +63,20 @@ def _compare_everything(trial):
         with _report_crash(trial):
             compare(trial, *arguments)
     tests.compare()
+
+
+def _list_features(answer):
+    """Return the features of a model that only few of the drawn ones have."""
+    steps = [(source, edge) for source, edges in enumerate(answer.graph.edges) for edge in edges]
+    features = {
+        "model: a fault has an effect": any(e.transition.fault and e.target != source for source, e in steps),
+        "model: a fault decides a leads_to": any(
+            map(answer.depends_on_later_faults, answer.list_names("leads_to"))
+        ),
+        "model: an assertion fails before a bound": answer.graph.failed_at_bound,
+        "model: a guard discards every failure": answer.list_discarded_failures(),
+    }
+    return [name for name, is_present in features.items() if is_present]
 
 
 @contextmanager

@@ -80,12 +80,15 @@ NODE_PROGRESS_EFFECTS = (
 EFFECTS = (
     "require(s.g != {k}); s.g = {k}",
     "s.g = choose((0, 1))",
+    "s.g = min(s.g + 1, s.scope.limit)",
+    "s.g = choose(range(s.scope.limit, -1, -2))",
     "require(s.owner is not None); s.owner = None",
 )
 NODE_EFFECTS = (
     "s.x[i] = (s.x[i] + 1) % 3; s.seen += 1",
     "require(s.x[i] > 0); s.x[i] = 0",
     "s.owner = i",
+    "s.x[i] = s.scope.quorum % 3",
     "s.net.update(Msg(j, 0) for j in IDS if j != i)",
 )
 NODE_CHOICES = (
@@ -94,6 +97,7 @@ NODE_CHOICES = (
     "m = choose(s.net); i = m.to; s.net.remove(m)",
     "m = choose(s.net); i = m.to; s.x[i] = m.v",
 )
+SUMMARY = "(s.g, sorted(s.x[j] for j in IDS), len(s.net))"
 STEP_CONDITIONS = ("s.x[i] <= t.x[i]", "s.g <= t.g", "len(s.net) <= len(t.net)")
 TRANSITION_KINDS = {
     "fair=True": 4,
@@ -151,6 +155,7 @@ class _Generator:
         ]
         oracle = Oracle(source := "\n".join(parts))
         query = self._draw_query(oracle)
+        oracle = Oracle(source := source + self._draw_leads_to(oracle.answer(query).graph))
         # Nearly every model violates some property, but the front ends differ most on a pass.
         if self._chance(0.6):
             source, query = self._make_pass(source, oracle, query)
@@ -158,6 +163,7 @@ class _Generator:
         if len(oracle.answer(query).graph.states) < MIN_STATES:
             return None
         failing_query = self._draw_failing_query(oracle, query)
+        oracle.answer(Query(oracle.answer(query).options))  # the graph without the variant must be small too
         return Case(source, self._draw_repair(source, failing_query), query, failing_query, self._is_lopsided)
 
     def _chance(self, probability):
@@ -186,14 +192,20 @@ class _Generator:
         elif self._has_bounds and self._chance(0.4):
             body += [f"require_bound({self._draw_condition(has_node=has_node)})"]
         body += [self._draw_effect(has_node=has_node) for _ in range(self._random.choice((1, 1, 2)))]
-        if self._chance(0.15):
-            condition = (
-                f"{self._draw_condition(has_node=has_node)} or {self._draw_condition(has_node=has_node)}"
+        if self._chance(0.25):
+            first, second = (self._draw_condition(has_node=has_node) for _ in range(2))
+            # With this guard or bound, the assertion fails only in disabled steps.
+            guard = self._random.choice(
+                ("", f"; require({first})", *[f"; require_bound({first})"] * 2 * self._has_bounds)
             )
-            body.insert(self._random.randint(0, len(body)), f"checked.check({condition}, lambda: 'false')")
+            condition = first if guard else f"{first} or {second}"
+            body.insert(
+                self._random.randint(0, len(body)), f"checked.check({condition}, lambda: 'false'){guard}"
+            )
         if has_node and not has_parameter:
             body.insert(0, self._random.choice(NODE_CHOICES))
         (kind,) = self._random.choices(list(TRANSITION_KINDS), TRANSITION_KINDS.values())
+        kind = "fault=True" if number == 2 and self._chance(0.8) else kind
         decorator = f"@model.transition({'over=ids, ' * has_parameter}{kind})"
         return _format_function(decorator, f"t{number}(s{', i' * has_parameter})", "\n".join(body))
 
@@ -212,6 +224,7 @@ class _Generator:
         for number in "12":
             yield self._draw_property("eventually", f"ev{number}")
             yield self._draw_property("recoverable", f"rec{number}")
+        yield self._draw_property("leads_to", "lead1")
         if self._chance(0.25):
             yield self._draw_property("goal", "stall", "exempts='a stall'", terms=2)
         if self._terminates or self._chance(0.7):
@@ -224,10 +237,34 @@ class _Generator:
             body = f"return {self._random.choice(STEP_CONDITIONS)} or {self._draw_condition(has_node=True)}"
             yield _format_function("@model.step_property(over=ids)", "step(s, t, i)", body)
 
+    def _draw_leads_to(self, graph):
+        """Return a property that leads from a reachable state to later ones, so that a fault can make a difference."""
+
+        def summarize(number):
+            state = graph.states[number]
+            return state.g, sorted(state.x.values()), len(state.net)
+
+        def list_successors(number):
+            return [e.target for e in graph.edges[number] if not e.transition.fault and e.target != number]
+
+        exposed = [
+            n
+            for n, edges in enumerate(graph.edges)
+            if any(e.transition.fault and e.target != n for e in edges)
+        ]
+        first = self._random.choice([n for n in exposed if list_successors(n)] or [0])
+        later = {first}
+        for _ in range(self._random.randint(1, 3)):
+            later = {target for number in later for target in list_successors(number) or [number]}
+        return (
+            f"\ndef lead2(s):\n    return {SUMMARY} in {list(map(summarize, sorted(later)))}\n"
+            f"model.leads_to(lambda s: {SUMMARY} == {summarize(first)}, lead2)\n"
+        )
+
     def _draw_property(self, kind, name, *keywords, terms=1):
         has_node = self._chance(0.4)
         parameters, keywords = "s" + ", i" * has_node, [*["over=ids"] * has_node, *keywords]
-        if kind in LIVENESS_KINDS and self._chance(0.5):
+        if kind in ("eventually", "recoverable") and self._chance(0.5):
             keywords.append(f"when=lambda {parameters}: {self._draw_condition(has_node=has_node)}")
         if kind in LIVENESS_KINDS and self._chance(0.3):
             keywords.append(f"spare_bounds=lambda s: {self._draw_condition()}")
@@ -238,6 +275,10 @@ class _Generator:
         body = (" and " if kind == "goal" else " or ").join(
             self._draw_condition(has_node=has_node) for _ in range(terms)
         )
+        if kind == "leads_to":
+            condition = self._draw_condition(has_node=has_node)
+            arguments = ", ".join([f"lambda {parameters}: {condition}", name, *keywords])
+            return f"def {name}({parameters}):\n    return {body}\nmodel.leads_to({arguments})\n"
         return _format_function(
             f"@model.{kind}({', '.join(keywords)})", f"{name}({parameters})", f"return {body}"
         )
@@ -246,8 +287,8 @@ class _Generator:
         """Return a variant that gives another scope when it is applied twice."""
         option = self._random.choice(("limit", "quorum"))
         keywords = ", caught_by=('inv',)" * self._chance(0.5) + ", needs={'limit': 3}" * self._chance(0.2)
-        body = f"return replace(scope, {option}=scope.{option} - 1)"
-        return _format_function(f"@model.variant({VARIANT!r}, 'one too few'{keywords})", "lower(scope)", body)
+        body = f"return replace(scope, {option}=scope.{option} {self._random.choice('+-')} 1)"
+        return _format_function(f"@model.variant({VARIANT!r}, 'off by one'{keywords})", "shift(scope)", body)
 
     def _draw_query(self, oracle):
         options = {name: self._random.randint(1, 3) for name in ("limit", "quorum") if self._chance(0.4)}
@@ -255,7 +296,7 @@ class _Generator:
         selected += ["goal"] * (bool(selected) and "goal" not in selected and self._chance(0.3))
         return Query(
             options | ({"audit": 1} if self._chance(0.1) else {}),
-            (VARIANT,) * self._chance(0.4),
+            (VARIANT,) * self._chance(0.5),
             tuple(selected),
         )
 
@@ -271,7 +312,9 @@ class _Generator:
                 source = re.sub(r" +checked.check.*\n", "", source)
             else:  # an omitted property stays in the model, where a front end could mistake it for one that holds
                 decorator = rf"(@model\.\w+\()(?!.*(?:opt_in|needs))(.*\ndef {name}\()"
-                source = re.sub(decorator, rf"\1{self._random.choice(SKIPPING_KEYWORDS)}, \2", source)
+                keyword = self._random.choice(SKIPPING_KEYWORDS)
+                source = re.sub(decorator, rf"\1{keyword}, \2", source)
+                source = re.sub(rf"(leads_to\((?!.*(?:opt_in|needs)).*, {name})\b", rf"\1, {keyword}", source)
         selected = tuple(name for name in query.properties if name not in failing)
         return source, Query(query.options, query.variants, selected)
 

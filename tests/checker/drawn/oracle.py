@@ -1,7 +1,8 @@
 """Gives the answer to a query on a drawn model that the manual prescribes. It imports nothing of zabcheck."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
+from itertools import pairwise
 
 from tests.checker.drawn.plain_dsl import ReadRecorder, load_model
 from tests.checker.drawn.state_graph import StateGraph
@@ -9,7 +10,7 @@ from tests.checker.drawn.state_graph import StateGraph
 STATE_KINDS = ("invariant", "final")
 STEP_KINDS = ("step_property", "assertion")
 SAFETY_KINDS = (*STATE_KINDS, *STEP_KINDS)
-LIVENESS_KINDS = ("eventually", "recoverable")
+LIVENESS_KINDS = ("eventually", "leads_to", "recoverable")
 
 
 @dataclass(frozen=True)
@@ -48,6 +49,17 @@ class Oracle:
         for name in query.variants:
             scope = self.model.declarations[name].function(scope)
         return Answer(self.properties, query.properties, options, self._build_graph(scope))
+
+    def find_cause(self, query, states, actions):
+        """Return the number of a run's first step that does not exist without the variants, or ``None``."""
+        graph = self._build_graph(self.model.scope(**self._widen_options(query)))
+        numbers = map(graph.find_number, states)
+        for number, (action, (source, target)) in enumerate(zip(actions, pairwise(numbers), strict=False), 1):
+            if (action, target) not in (
+                ((e.transition.name, e.arguments), e.target) for e in graph.edges[source]
+            ):
+                return number
+        return None
 
     def reselect(self, query, properties):
         """Return a query of ``properties`` with the steps of ``query``. It leaves ``audit`` to their needs."""
@@ -175,18 +187,41 @@ class Answer:
             return next(verdict for verdict in ("violated", "incomplete", "holds") if verdict in found)
         if prop.kind in STATE_KINDS:
             return "violated" if self.find_violating(prop.name) else "holds"
-        return (
-            "violated"
-            if any(prop.name in edge.failed for edges in graph.edges for edge in edges)
-            else "holds"
-        )
+        failed = graph.failed_at_bound.union(*(edge.failed for edges in graph.edges for edge in edges))
+        return "violated" if prop.name in failed else "holds"
 
     def _decide_liveness(self, prop, arguments):
-        graph = self.graph
-        find_failing = graph.find_starving if prop.kind == "eventually" else graph.find_unrecoverable
-        goal = graph.find_states(prop.function, arguments) | self._exempt
-        triggered = graph.find_states(prop.when, arguments)
-        if triggered & find_failing(goal, graph.bounded | graph.cut):
+        graph, specification = self.graph, self.graph.specification
+        triggered, goal = self._find_trigger_and_goal(prop, arguments)
+        spare = graph.find_states(prop.spare_bounds) if prop.spare_bounds else set()
+
+        def is_violated(excused, spare=None):
+            if prop.kind == "recoverable":  # AG (P => EF Q)
+                return bool(triggered & (spare or triggered) & graph.find_unrecoverable(goal, excused))
+            return specification.is_violated(
+                specification.state_property(prop.kind, triggered, goal, spare), excused
+            )
+
+        if is_violated(graph.bounded | graph.cut):
             return "violated"
-        required = triggered & graph.find_states(prop.spare_bounds) or triggered
-        return "incomplete" if required & find_failing(goal, set()) else "holds"
+        return "incomplete" if is_violated(set(), spare if triggered & spare else None) else "holds"
+
+    def _find_trigger_and_goal(self, prop, arguments):
+        graph = self.graph
+        return graph.find_states(prop.when, arguments), graph.find_states(
+            prop.function, arguments
+        ) | self._exempt
+
+    def is_counterexample(self, name, arguments, lasso):
+        """Return whether ``lasso`` violates an instance of a linear property, and depends on no bound."""
+        prop, graph = self._properties[name], self.graph
+        formula = graph.specification.state_property(prop.kind, *self._find_trigger_and_goal(prop, arguments))
+        return graph.specification.is_counterexample(lasso, formula, graph.bounded | graph.cut)
+
+    def depends_on_later_faults(self, name):
+        """Return whether a ``leads_to`` would have another verdict if a fault cancelled its goal."""
+        return self._decide(replace(self._properties[name], kind="eventually")) != self.verdicts[name]
+
+    def list_discarded_failures(self):
+        """Return (assertion, transition) for each warning on an assertion that fails only in disabled steps."""
+        return sorted(pair for pair in self.graph.discarded if self.verdicts.get(pair[0]) == "holds")

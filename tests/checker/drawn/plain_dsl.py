@@ -11,12 +11,9 @@ class DisabledError(Exception):
     """A guard is false."""
 
 
-class BoundError(DisabledError):
-    """The false guard is a bound."""
-
-
-_running = SimpleNamespace(choices=[], sizes=[], assertions={})
-"""The current step: the indices that `choose` returns, its numbers of options, and the results of assertions."""
+_running = SimpleNamespace(choices=[], sizes=[], assertions={}, has_bounds=True, is_beyond_bound=False)
+"""The current step: the indices that `choose` returns, its numbers of options, the results of assertions, whether
+bounds apply, and whether one was false."""
 
 
 def require(condition):
@@ -26,7 +23,8 @@ def require(condition):
 
 def require_bound(condition):
     if not condition:
-        raise BoundError
+        _running.is_beyond_bound = True
+        require(not _running.has_bounds)
 
 
 def choose(options):
@@ -95,6 +93,9 @@ class Model:
     recoverable = partialmethod(_declare, "recoverable")
     variant = partialmethod(_declare, "variant")
 
+    def leads_to(self, condition, goal, **keywords):
+        self._declare("leads_to", when=condition, **keywords)(goal)
+
     def initial(self, function):
         self.list_initial_states = function
 
@@ -113,7 +114,8 @@ class Model:
 
 
 def _record_assertion(name, condition, _describe):
-    _running.assertions[name] = _running.assertions.get(name, True) and bool(condition)
+    if not _running.is_beyond_bound:
+        _running.assertions[name] = _running.assertions.get(name, True) and bool(condition)
 
 
 def load_model(source):
@@ -139,18 +141,31 @@ def run_step(function, state, arguments):
 
     The state is ``None`` if a bound disables the step.
     """
+    for after in _run_choices(function, state, arguments, has_bounds=True):
+        if after or _running.is_beyond_bound:
+            yield after, _running.assertions
+
+
+def run_without_bounds(function, state, arguments):
+    """Yield for each combination of choices: the assertions that fail within the bounds, whether the step is enabled
+    without bounds, and whether one is false."""
+    for after in _run_choices(function, state, arguments, has_bounds=False):
+        failed = {name for name, holds in _running.assertions.items() if not holds}
+        yield failed, after is not None, _running.is_beyond_bound
+
+
+def _run_choices(function, state, arguments, *, has_bounds):
+    """Yield the next state, or ``None`` if the step is disabled, for each combination of choices."""
     choices = []
     while True:
         _running.choices, _running.sizes, _running.assertions = choices, [], {}
+        _running.has_bounds, _running.is_beyond_bound = has_bounds, False
         after = type(state)(**vars(state) | {"x": dict(state.x), "net": SetOf(state.net)})
         try:
             function(after, *arguments)
-        except BoundError:
-            yield None, {}
         except DisabledError:
-            pass
-        else:
-            yield after, _running.assertions
+            after = None
+        yield after
         while choices and choices[-1] + 1 == _running.sizes[len(choices) - 1]:
             choices.pop()
         if not choices:

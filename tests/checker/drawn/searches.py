@@ -1,8 +1,10 @@
 """Compares the exhaustive search with the oracle, for each engine and store, with symmetry, and after a checkpoint."""
 
+import re
 from pathlib import Path
 
 import zabcheck
+from tests.checker.drawn.counterexamples import compare_counterexamples
 from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS
 from zabcheck.checker import Limits, Options, UsageError
 from zabcheck.model_loader import load_model
@@ -20,8 +22,7 @@ def compare_searches(trial):
     model, query, draws = load_model(trial.file), trial.all_properties, trial.random
     store, workers = draws.choice(("fingerprint", "exact")), draws.choice((1, 1, 1, 2))
     full_result = _compare_search(trial, "native search", model, query, store=store, workers=workers)
-    if trial.seed % 3 == 0:
-        _compare_search(trial, "interpreted search", model, query, engine="interpreted")
+    _compare_search(trial, "interpreted search", model, query, engine="interpreted")
     symmetric = trial.select(
         *(name for name in query.properties if _allows_symmetry(trial.oracle.properties[name]))
     )
@@ -43,7 +44,7 @@ def compare_searches(trial):
 
 
 def _allows_symmetry(prop):
-    return prop.kind != "eventually" and not (prop.kind == "recoverable" and prop.over)
+    return prop.kind not in ("eventually", "leads_to") and not (prop.kind == "recoverable" and prop.over)
 
 
 def _compare_resumed_search(trial, model, query, **options):
@@ -59,6 +60,7 @@ def _compare_search(trial, kind, model, query, **options):
     result = search(model, query, **options)
     subject = f"{trial.format_command('check', query)} with {options}"
     compare_result(trial, kind, subject, result, query, stops_early=not options["all_violations"])
+    compare_counterexamples(trial, kind, subject, model, result, query)
     if trial.warms_caches and result.engine == "native" and "resume" not in options:
         cold, result = result, search(model, query, **options)
         compare_result(
@@ -94,12 +96,21 @@ def compare_result(trial, kind, subject, result, query, *, stops_early):
     trial.expect(
         f"{kind}: statuses", subject, {name: result.properties[name].status for name in expected}, expected
     )
+    if result.is_exhaustive:
+        trial.expect(
+            f"{kind}: warnings on assertions", subject, list_warned(result), answer.list_discarded_failures()
+        )
     if answer.verdict == "holds":
         compare_caveats(trial, kind, subject, result, query)
     # The checker counts a state again if the step to it violates an assertion or a step property.
     if {"asserted", "step"}.isdisjoint(answer.list_with_verdict("violated")) and result.is_exhaustive:
         states = result.symmetric_states or result.distinct_states
         trial.expect(f"{kind}: states", subject, states, len(answer.graph.states))
+
+
+def list_warned(result):
+    """Return (assertion, transition) for each warning that says to move a guard up."""
+    return re.findall(r"the assertion (\w+) fails in (\w+),.*move the guard up", "\n".join(result.warnings))
 
 
 def compare_caveats(trial, kind, subject, result, query):

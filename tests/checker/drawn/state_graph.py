@@ -4,7 +4,8 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
-from tests.checker.drawn.plain_dsl import Declaration, list_fields, rename_nodes, run_step
+from tests.checker.drawn.plain_dsl import Declaration, list_fields, rename_nodes, run_step, run_without_bounds
+from tests.checker.drawn.specification import Specification
 
 MAX_STATES = 100
 
@@ -33,7 +34,8 @@ def find_reachable(start, list_neighbors):
 
 
 def _identify(state):
-    return frozenset(list_fields(state).items())
+    counters = frozenset((str(node), value) for node, value in state.x.items())
+    return counters, state.g, str(state.owner), frozenset((str(m.to), m.v) for m in state.net)
 
 
 class StateGraph:
@@ -44,6 +46,8 @@ class StateGraph:
         self.states, self.edges = [], []
         self.bounded = set()  # a bound disables a step
         self.cut = set()  # a constraint is false
+        self.failed_at_bound = set()  # assertions that fail in a step that exists without its bounds
+        self.discarded = set()  # (assertion, transition) for the other failures in disabled steps
         self.initial = [self._add(state) for state in model.list_initial_states(scope)]
         for number, state in enumerate(self.states):
             if not all(constraint.function(state) for constraint in model.select("constraint")):
@@ -70,6 +74,14 @@ class StateGraph:
                         yield Edge(transition, arguments, self._add(after), frozenset(assertions), failed)
                     elif not (transition.fault or transition.intervention):
                         self.bounded.add(number)
+                self._note_failures_of_disabled_steps(state, transition, arguments)
+
+    def _note_failures_of_disabled_steps(self, state, transition, arguments):
+        for failed, is_enabled, is_beyond_bound in run_without_bounds(transition.function, state, arguments):
+            if not is_enabled or (is_beyond_bound and (transition.fault or transition.intervention)):
+                self.discarded |= {(name, transition.name) for name in failed}
+            elif is_beyond_bound:
+                self.failed_at_bound |= failed
 
     def _evaluate_step_properties(self, before, after):
         return {
@@ -95,51 +107,18 @@ class StateGraph:
         return {name for fields in others for name, value in fields.items() if value != first[name]}
 
     @cached_property
-    def _reliable_steps(self):
-        """By state, the steps on which liveness may depend, as ((name, arguments, fairness), target)."""
-        return [
-            [
-                ((edge.transition.name, edge.arguments, edge.transition.fair), edge.target)
-                for edge in edges
-                if edge.target != number and not (edge.transition.fault or edge.transition.intervention)
-            ]
-            for number, edges in enumerate(self.edges)
-        ]
-
-    @cached_property
-    def _predecessors(self):
-        predecessors = [set() for _ in self.states]
-        for number, steps in enumerate(self._reliable_steps):
-            for _, target in steps:
-                predecessors[target].add(number)
-        return predecessors
+    def specification(self):
+        return Specification(self)
 
     def find_unrecoverable(self, goal, excused):
-        """Return the states without a path to ``goal`` or ``excused``."""
-        return self.everything - find_reachable(goal | excused, self._predecessors.__getitem__)
+        """Return the states without a path to ``goal`` or ``excused`` that has no fault or intervention (~EF)."""
+        predecessors = [set() for _ in self.states]
+        for number, edges in enumerate(self.edges):
+            for edge in edges:
+                if not (edge.transition.fault or edge.transition.intervention):
+                    predecessors[edge.target].add(number)
+        return self.everything - find_reachable(goal | excused, predecessors.__getitem__)
 
-    def find_starving(self, goal, excused):
-        """Return the states with a fair path that avoids ``goal``, and whose cycle or last state is not ``excused``."""
-        ends = self._find_fair_components(self.everything - goal - excused)
-        return find_reachable(ends, lambda number: self._predecessors[number] - goal)
-
-    def _find_fair_components(self, states):
-        """Return those of ``states`` among which a fair path can stay forever."""
-        found, left, steps = set(), set(states), self._reliable_steps
-        while left:
-            component = self._find_component(min(left), left)
-            left -= component
-            taken = {step for n in component for step, target in steps[n] if target in component}
-            waiting = {n: {step for step, _ in steps[n] if step[2]} - taken for n in component}
-            if set.intersection(*waiting.values()):  # a fair step is always enabled, and never taken
-                continue
-            rest = {n for n in component if all(step[2] != "strongly" for step in waiting[n])}
-            found |= component if rest == component else self._find_fair_components(rest)
-        return found
-
-    def _find_component(self, state, states):
-        """Return the strongly connected component of ``state`` among ``states``."""
-        forward = find_reachable(
-            [state], lambda n: {target for _, target in self._reliable_steps[n]} & states
-        )
-        return forward & find_reachable([state], lambda n: self._predecessors[n] & states)
+    def find_number(self, state):
+        """Return the number of a state of the checker or of any graph; ``None`` if it is unreachable."""
+        return self._numbers.get(_identify(state))

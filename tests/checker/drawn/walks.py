@@ -1,8 +1,11 @@
 """Compares random walks with the oracle. They may miss a violation, but must claim nothing that is false."""
 
+from tests.checker.drawn.counterexamples import compare_counterexamples
 from tests.checker.drawn.oracle import LIVENESS_KINDS
-from tests.checker.drawn.searches import compare_caveats
+from tests.checker.drawn.searches import compare_caveats, list_warned
 from zabcheck.checker import Options, Simulation, simulate
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checks.root_cause import add_root_causes
 from zabcheck.model_loader import load_model
 
 FEW_WALKS = 3
@@ -42,6 +45,9 @@ def _compare_simulation(trial, model, query, walks=FEW_WALKS):
         trial.expect("walks: unchecked", about, prop.status == "unchecked", expected == "not checked")
         if prop.status == "exercised" and prop.verdict != "violated":
             trial.expect("walks: exercised without evidence", about, _explain_unexercised(answer, name), "")
+    explained = add_root_causes(build_query(model, query.options, options, query.variants), result)
+    compare_counterexamples(trial, "walks", subject, model, explained, query)
+    trial.expect("walks: false warnings", subject, set(list_warned(result)) - answer.graph.discarded, set())
     if not result.counterexample:
         compare_caveats(trial, "walks", subject, result, query)
     return result
