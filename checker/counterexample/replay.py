@@ -166,9 +166,8 @@ def replay_steps(
     prerequisites = PrerequisiteTracker(evaluator)
     for number, step in enumerate(stored.steps, 1):
         is_own = by_effect and evaluator.model.transitions[step.transition].is_own
-        match = (is_own and _match_effect(evaluator, states[-1], step)) or _match_step(
-            evaluator, states[-1], step
-        )
+        same = _match_effect(evaluator, states[-1], step) if is_own else None
+        match = same or _match_step(evaluator, states[-1], step)
         if isinstance(match, str) and (instances := _list_instances(evaluator, step)):
             if prerequisites.skip_if_taken(instances[0]):
                 continue

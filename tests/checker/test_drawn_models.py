@@ -11,6 +11,7 @@ from tests.checker.agreement import needs_core
 from tests.checker.drawn.__main__ import main
 from tests.checker.drawn.comparison import run_trial
 from zabcheck.checker.evaluation.evaluator import Evaluator
+from zabcheck.checker.evaluation.selection import Selection
 from zabcheck.checker.exploration.query import read_options
 from zabcheck.gate import runner
 from zabcheck.gate.matrix import expand_tables
@@ -18,9 +19,11 @@ from zabcheck.gate.matrix import expand_tables
 pytestmark = [pytest.mark.slow, needs_core]
 
 # A change to the generator changes what these seeds draw. The tests with planted faults then fail.
-VACUOUS_AT_BOUND = 2  # a vacuous pass, with a state in which only a bound disables a step
-VIOLATED_BY_VARIANT = 4  # the repair corrects the violation
-UNCHECKED = 12  # a pass that leaves out a property because of its needs
+AT_BOUND = 18  # a state in which only a bound disables a step
+VACUOUS = 13  # a pass with a vacuous property
+DECIDED_BY_FAULT = 11  # a leads_to that only a fault after its condition violates
+VIOLATED_BY_VARIANT = 15  # the repair corrects the violation
+UNCHECKED = 7  # a pass that leaves out a property because of its needs
 
 
 def assert_agreement(trial):
@@ -64,17 +67,22 @@ def drop_caveats(check, result, evaluate=runner._evaluate_result):  # noqa: SLF0
 
 FAULTS = {
     "a bound is a deadlock": (
-        VACUOUS_AT_BOUND,
+        AT_BOUND,
         (Evaluator, "find_bound", lambda *_: None),
         {"stepper: violating states"},
     ),
+    "a fault cancels the goal of leads_to": (
+        DECIDED_BY_FAULT,
+        (Selection, "needs_fault_edges", False),
+        {"native search: properties", "interpreted search: properties"},
+    ),
     "nothing is vacuous": (
-        VACUOUS_AT_BOUND,
+        VACUOUS,
         ("zabcheck.checker.exploration.verdicts.find_vacuous", lambda *_: {}),
         {"native search: statuses", "walks: exercised without evidence"},
     ),
     "the gate ignores fail-on-vacuous": (
-        VACUOUS_AT_BOUND,
+        VACUOUS,
         (
             "zabcheck.gate.command.expand_tables",
             lambda *given, **_: expand_tables(*given, fails_on_vacuous=False),

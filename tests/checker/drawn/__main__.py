@@ -19,13 +19,13 @@ def main(arguments=None):
     parser.add_argument("--first-seed", type=int, default=0, metavar="N")
     parser.add_argument("--models", type=int, default=1, metavar="N", help="each seed gives one model")
     parser.add_argument("--warm-caches", action="store_true", help="repeat the searches with cached tables")
-    parser.add_argument("--searches-only", action="store_true", help="omit the walks and the front ends")
+    parser.add_argument("--engines-only", action="store_true", help="run only one search in each engine")
     args = parser.parse_args(arguments)
     root = Path(tempfile.mkdtemp(prefix="zabcheck-drawn-"))
     compared, observed, seeds_by_kind, failed = Counter(), Counter(), defaultdict(list), 0
     for seed in range(args.first_seed, args.first_seed + args.models):
         (folder := root / str(seed)).mkdir()
-        trial = run_trial(seed, folder, warms_caches=args.warm_caches, searches_only=args.searches_only)
+        trial = run_trial(seed, folder, warms_caches=args.warm_caches, engines_only=args.engines_only)
         compared += trial.compared
         observed += trial.observed
         for disagreement in trial.disagreements:

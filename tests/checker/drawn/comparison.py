@@ -12,14 +12,14 @@ from tests.checker.drawn.command_line import compare_command, set_cross_check
 from tests.checker.drawn.gate import compare_gate, run_checks_in_process
 from tests.checker.drawn.pytest_run import PytestRun
 from tests.checker.drawn.replays import compare_replayed_traces, compare_stored_violation
-from tests.checker.drawn.searches import compare_searches
+from tests.checker.drawn.searches import compare_engines, compare_searches
 from tests.checker.drawn.step_logs import compare_step_log
 from tests.checker.drawn.stepping import compare_stepping
 from tests.checker.drawn.trial import Disagreement, Trial
 from tests.checker.drawn.walks import FEW_WALKS, compare_walks, format_walk_flags
 
 
-def run_trial(seed, folder, *, warms_caches=False, starts_processes=False, searches_only=False):
+def run_trial(seed, folder, *, warms_caches=False, starts_processes=False, engines_only=False):
     """Return the finished `Trial` of ``seed``, whose files are in the empty ``folder``."""
     trial = Trial(seed, folder, warms_caches=warms_caches)
     with ExitStack() as stack:
@@ -32,7 +32,7 @@ def run_trial(seed, folder, *, warms_caches=False, starts_processes=False, searc
             stack.enter_context(run_checks_in_process())
         with _report_crash(trial):
             trial.observed.update(_list_features(trial.full_answer))
-            (compare_searches if searches_only else _compare_everything)(trial)
+            (compare_engines if engines_only else _compare_everything)(trial)
     return trial
 
 

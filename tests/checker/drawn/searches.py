@@ -17,12 +17,19 @@ def search(model, query, engine="native", **options):
     return zabcheck.check(model, query.options, options, variant=query.variants, engine=engine)
 
 
-def compare_searches(trial):
-    """Return the results for the drawn query, and for all properties with all their counterexamples."""
+def compare_engines(trial):
+    """Return the native engine's result for all properties, with all their counterexamples."""
     model, query, draws = load_model(trial.file), trial.all_properties, trial.random
     store, workers = draws.choice(("fingerprint", "exact")), draws.choice((1, 1, 1, 2))
     full_result = _compare_search(trial, "native search", model, query, store=store, workers=workers)
     _compare_search(trial, "interpreted search", model, query, engine="interpreted")
+    return full_result
+
+
+def compare_searches(trial):
+    """Return the results for the drawn query, and of `compare_engines`."""
+    model, query, draws = load_model(trial.file), trial.all_properties, trial.random
+    full_result = compare_engines(trial)
     symmetric = trial.select(
         *(name for name in query.properties if _allows_symmetry(trial.oracle.properties[name]))
     )
