@@ -11,6 +11,7 @@ import dataclasses
 import sys
 from collections.abc import MutableSet
 from contextlib import contextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast
 
 from zabcheck.checker.dsl.class_keys import find_classes, has_virtual_members, list_base_keys, list_kind_keys
@@ -141,6 +142,8 @@ def require_bound(condition: object, name: str = "") -> None:
         lift_bound = getattr(_step_context, "lift_bound", None)
         if not (lift_bound and lift_bound()):
             raise reached_bound[0]
+        # An exception that is not raised has no traceback from which to take the line.
+        reached_bound[0].args = (name or f"at {Path(locate_caller()).name}",)
 
 
 def choose(options: Iterable[T]) -> T:

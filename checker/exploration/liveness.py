@@ -162,8 +162,9 @@ class _LivenessCheck:
         names = (liveness.prop.name,)
         if end is not None and (found := self._problem.evaluator.find_bound(end)):
             instance, reached = found
-            call = traceback.extract_tb(reached.__traceback__)[-2]
-            bound = str(reached) or f"at {Path(call.filename).name}:{call.lineno}"
+            if not (bound := str(reached)):
+                call = traceback.extract_tb(reached.__traceback__)[-2]
+                bound = f"at {Path(call.filename).name}:{call.lineno}"
             return StopReason(
                 StopCause.BOUND, properties=names, detail=f"the bound {bound} disables {instance}"
             )

@@ -133,6 +133,14 @@ def test_an_assertion_that_fails_only_beyond_the_bound_holds():
     assert result.properties["other"].verdict == "holds"
 
 
+def test_a_bound_that_was_lifted_still_leaves_liveness_undecided():
+    model = build(WARNINGS["a guard after the bound"][0])
+    model.eventually(name="overdrawn")(lambda s: s.balance < 0)
+    result = agree(model, Scope(), configurations=((1, "exact"),))
+    assert result.verdict == "incomplete"
+    assert result.reason.startswith("the bound at test_disabled_assertions.py:")
+
+
 def test_a_resumed_search_keeps_the_warning(tmp_path):
     model, path = build(lambda s: require(False)), tmp_path / "search"
 
