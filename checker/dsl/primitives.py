@@ -11,6 +11,7 @@ import dataclasses
 import sys
 from collections.abc import MutableSet
 from contextlib import contextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, cast
 
 from zabcheck.checker.dsl.class_keys import find_classes, has_virtual_members, list_base_keys, list_kind_keys
@@ -84,7 +85,10 @@ class BoundReached(NotEnabled):
 
 
 class StepContext(Protocol):
-    """The evaluator of the current step, which resolves `choose` calls and records failed assertions."""
+    """The evaluator of the current step, which resolves `choose` calls and records failed assertions.
+
+    A context that checks assertions also has the method `AssertionLog.lift_bound`.
+    """
 
     def choose(self, count: int) -> int:
         """Return the index, below ``count``, of the option to take."""
@@ -135,7 +139,11 @@ def require_bound(condition: object, name: str = "") -> None:
         check_argument(condition, "require_bound")
     if not condition:
         reached_bound[:] = [BoundReached(name)]
-        raise reached_bound[0]
+        lift_bound = getattr(_step_context, "lift_bound", None)
+        if not (lift_bound and lift_bound()):
+            raise reached_bound[0]
+        # An exception that is not raised has no traceback from which to take the line.
+        reached_bound[0].args = (name or f"at {Path(locate_caller()).name}",)
 
 
 def choose(options: Iterable[T]) -> T:
@@ -327,7 +335,7 @@ class Assertion:
     """A named property that is checked in the middle of a step ("during-action check").
 
     Declare it with `Model.assertion` and call `check` in a transition. A failure is reported as a violation in the
-    state that the step leads to.
+    state that the step leads to. For a step that is disabled after the failure, see `evaluation.assertion_log`.
     """
 
     def __init__(self, name: str, sentence: str, source: str = "") -> None:
