@@ -13,6 +13,7 @@ from zabcheck.checker import KnownBug, Model, choose, ignored, narrate, require
 from zabcheck.checker.dsl.model import ViolationContext
 from zabcheck.cli.main import main
 from zabcheck.model import zookeeper
+from zabcheck.reports.commands.check_suite import build_check_suite
 
 
 @pytest.mark.slow
@@ -191,3 +192,26 @@ def test_the_report_of_an_example_speaks_of_its_variant(tmp_path, capsys):
     text = " ".join(page.read_text(encoding="utf-8").split())
     assert "Without the variant, the trace first differs at step 5" in text
     assert not re.search("remed|proposed fixes", text)
+
+
+def test_no_step_is_the_cause_if_the_variant_only_disables_another():
+    model = Model("door", "A door that opens", Scope)
+    model.initial(State)
+    model.variant("stuck", "The door never opens")(lambda scope: Scope(has_bug=True))
+
+    @model.transition()
+    def knock(s):
+        require(s.phase == 0)
+        s.phase = 1
+
+    @model.transition()
+    def open_door(s):
+        require(s.phase == 1 and not s.scope.has_bug)
+        s.phase = 2
+
+    model.leads_to(lambda s: s.phase == 1, lambda s: s.phase == 2, name="opens")
+    result = zabcheck.check(model, variant="stuck")
+    assert (len(result.counterexample.steps), result.counterexample.followed.turning_point) == (1, None)
+    assert "each is the same without the variant: the door never opens" in " ".join(result.remarks)
+    (case,) = build_check_suite(result, "door").cases
+    assert "1. knock()\nthen the system can stay in this state forever" in case.details

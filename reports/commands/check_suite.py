@@ -107,4 +107,8 @@ def _describe_trace(trace: Trace) -> list[str]:
     steps = [f"{number}. {step.story or step.label}" for number, step in enumerate(trace.steps, 1)]
     if lifecycle and lifecycle.turning_point:
         steps[lifecycle.turning_point - 1] += f"  <- {format_root_cause(lifecycle)}"
+    if trace.cycle_from == len(steps):
+        steps.append("then the system can stay in this state forever")
+    elif trace.cycle_from is not None:
+        steps.insert(trace.cycle_from, "these steps repeat forever:")
     return [*steps, *clause_lines, *(f"{field} = {value}" for field, value in trace.evidence)]

@@ -1,8 +1,8 @@
 """Finds the root cause of a counterexample: its first faulty step, the reason, and the expected behaviour.
 
 The faulty step is the first one that the proved abstract protocol (`zabcheck prove`) forbids. If there is none, it is
-the first step that the *baseline*, the same model without its bugs, disables or executes differently. Failing that, it
-is the last step. The ZooKeeper models can differ in harmless ways, so in them a disabled step takes precedence.
+the first step that the *baseline*, the same model without its bugs, disables or executes differently. The ZooKeeper
+models can differ in harmless ways, so in them a disabled step takes precedence, and the last step is the default.
 """
 
 from __future__ import annotations
@@ -17,6 +17,8 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limit
 from zabcheck.checker.result import Lifecycle
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.proof.result import RefinementViolation
@@ -29,9 +31,11 @@ def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
         return result
 
     def explain() -> CheckResult:
+        trace = locate_root_cause(query, counterexample, result.known_bugs)
         return dataclasses.replace(
             result,
-            counterexample=locate_root_cause(query, counterexample, result.known_bugs),
+            counterexample=trace,
+            remarks=(*result.remarks, *_describe_cause_without_step(query, trace)),
             other_violations=tuple(locate_root_cause(query, trace, ()) for trace in result.other_violations),
         )
 
@@ -60,16 +64,30 @@ def locate_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) ->
     ):
         number = baseline.parted
     elif baseline:
-        number = (
-            len(baseline.steps) + 1
-            if baseline.refused
-            else baseline.parted or (len(trace.steps) if reason else None)
-        )
+        default = len(trace.steps) if reason and not _has_only_own_steps(query, trace) else None
+        number = len(baseline.steps) + 1 if baseline.refused else baseline.parted or default
     if number is not None:
         lifecycle = lifecycle.with_turning_point(
             number, trace.steps[number - 1].words, reason, _describe_expected_step(baseline, trace, number)
         )
     return dataclasses.replace(trace, followed=lifecycle, compared=baseline)
+
+
+def _has_only_own_steps(query: Query, trace: Trace) -> bool:
+    """Return whether the baseline compares every step by its effect, so that an unmarked step is innocent."""
+    return all(query.model.transitions[step.transition].is_own for step in trace.steps)
+
+
+def _describe_cause_without_step(query: Query, trace: Trace) -> Iterator[str]:
+    """Yield a remark if the variant causes the violation but changes no step of the trace, as by disabling another."""
+    is_unmarked = trace.followed is not None and trace.followed.turning_point is None
+    if (
+        trace.compared
+        and is_unmarked
+        and _has_only_own_steps(query, trace)
+        and (reason := _describe_defect(query, trace, ()))
+    ):
+        yield f"the cause is in no step of the trace, since each is the same {trace.compared.title}: {reason}"
 
 
 def _describe_defect(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) -> str:

@@ -25,7 +25,7 @@ def compare_counterexamples(trial, kind, subject, model, result, query):
                 trial.observed["cause: a later step" if cause > 1 else "cause: the first step"] += 1
         elif query.variants and trace.steps:
             marked = trace.followed and trace.followed.turning_point
-            trial.expect(f"{kind}: innocent step marked", about, marked in (None, len(actions)), True)
+            trial.expect(f"{kind}: innocent step marked", about, marked, None)
 
 
 def _copy_state(proxy):
