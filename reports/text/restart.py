@@ -128,6 +128,10 @@ _DOUBTS = {
         "a server's log shows that {detail} was written, but no disk has it",
         "check for a restored backup or another volume, and supply the latest data directories",
     ),
+    DoubtKind.UNSAVED_RESTORE: (
+        "a start undoes the admin command `restore` on {servers}, and can lose later writes",
+        "if the servers still run, follow `zabcheck validate`; to accept that, leave out their text logs",
+    ),
     DoubtKind.LATER_PROBE: (
         "a probe shows the commit {detail}, which no disk has",
         (

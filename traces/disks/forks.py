@@ -6,20 +6,22 @@ snapshot can show a fork although the logs were purged.
 
 from __future__ import annotations
 
+import math
 from contextlib import suppress
 from itertools import product, starmap
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import TXN_HEADER
+from zabcheck.formats.transactions import TXN_HEADER, decode_txn
+from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
 from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from zabcheck.traces.disks.account import Disk
 
@@ -65,6 +67,31 @@ def _are_identical(*runs: tuple[int, bytearray]) -> bool:
 def share_record(one: Disk, other: Disk) -> bool:
     """Return whether both logs have some zxid."""
     return any(clip_runs(other.runs, run.first, run.last) for run in one.runs)
+
+
+def has_reversed_times(older: Disk, newer: Disk) -> bool:
+    """Return whether the older disk's last transaction has a later time than a higher zxid of its epoch on the newer.
+
+    One clock gives all times of an epoch, so its number was used twice, or that clock was set back.
+    """
+    end = older.covered_or_logged_zxid
+
+    def list_times(disk: Disk, zxids: Iterable[int]) -> Iterator[tuple[int, int]]:
+        logged = ((zxid, time) for zxid in zxids if (time := read_time(disk, zxid)) is not None)
+        both = (*logged, *_read_write_times(disk).items())
+        return ((zxid, time) for zxid, time in both if get_epoch(zxid) == get_epoch(end))
+
+    own = (time for zxid, time in list_times(older, [end]) if zxid <= end)
+    later = (time for zxid, time in list_times(newer, (run.first for run in newer.runs)) if zxid > end)
+    return max(own, default=-math.inf) > min(later, default=math.inf)
+
+
+def read_time(disk: Disk, zxid: int) -> int | None:
+    """Return the time of a record in milliseconds, if the disk's log has it."""
+    with suppress(UnreadableError):
+        for _, payload in read_segments(clip_runs(disk.runs, zxid, zxid)):
+            return decode_txn(payload, "a transaction").time
+    return None
 
 
 def _read_write_times(disk: Disk) -> dict[int, int]:

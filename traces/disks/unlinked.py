@@ -39,12 +39,12 @@ def have_same_beginning(older: Disk, newer: Disk) -> bool:
     )
 
 
-def list_unconfirmed_writes(older: Disk, newer: Disk, *, was_disk_lost: bool) -> list[str]:
+def list_unconfirmed_writes(older: Disk, newer: Disk, *, may_repeat_zxids: bool) -> list[str]:
     """Return the znodes with a write on the older disk for which the newer one may have used the zxid again.
 
     The newer disk has all writes up to the last one that both trees show. Its later zxids of an epoch suggest that it
     has the rest too, but a restored quorum repeats them. So they do not suffice for a znode that is gone, and for no
-    write once a disk is known to be lost.
+    write if other evidence shows that the ensemble ``may_repeat_zxids``.
     """
     old, new = older.read_stats(), newer.read_stats()
     confirmed, _ = max(_list_writes(old) & _list_writes(new), default=(0, 0))
@@ -62,7 +62,7 @@ def list_unconfirmed_writes(older: Disk, newer: Disk, *, was_disk_lost: bool) ->
         if confirmed < stat.mzxid <= older.covered_or_logged_zxid
         and not stat.ephemeral_owner
         and is_passed(stat.mzxid)
-        and (was_disk_lost or is_gone(path))
+        and (may_repeat_zxids or is_gone(path))
     )
 
 

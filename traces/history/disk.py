@@ -78,6 +78,7 @@ class DiskState(Struct, frozen=True):
     sync: SyncReceived | None = None  # in the current role
     is_logging: bool = False  # it has begun to serve in that role
     has_failed_write: bool = False  # in this process
+    has_unsaved_restore: bool = False  # this process has no snapshot of the admin command ``restore``
     may_have_more: bool = True  # than `last_zxid`, because it had a role after its last vote
     election_zxid: int | None = None  # at the start of the current election, if the log shows that
     # Until the process's first vote shows which disk it has: its start, and the state before that.
@@ -122,7 +123,9 @@ def _on_notified(disk: DiskState, event: Notified) -> DiskState:
 def _on_started(disk: DiskState, event: Started) -> DiskState:
     """Forget the state of the previous process. The new one may have another disk, so keep that state to compare."""
     old = replace(disk, unconfirmed_start=None, replacements=())
-    disk = replace(disk, unconfirmed_start=(event, old), election_zxid=None, error=None)
+    disk = replace(
+        disk, unconfirmed_start=(event, old), election_zxid=None, error=None, has_unsaved_restore=False
+    )
     return replace(disk, sync=None, is_logging=False, has_failed_write=False, skipped_zxid=0)
 
 
@@ -178,6 +181,8 @@ def _on_uptodate_received(disk: DiskState, _event: UptodateReceived) -> DiskStat
 
 
 def _on_snapshot_taken(disk: DiskState, event: SnapshotTaken) -> DiskState:
+    if disk.has_unsaved_restore:
+        disk = replace(disk, has_unsaved_restore=False)
     # Only a new leader writes a snapshot at the zxid of its vote, without a synchronization and before it serves.
     is_from_new_leader = event.zxid == disk.election_zxid and not (disk.sync or disk.is_logging)
     return replace(disk, rewritten_zxid=int(event.zxid)) if is_from_new_leader else disk
@@ -199,6 +204,8 @@ def _on_warned(disk: DiskState, event: Warned) -> DiskState:
 
 
 def _on_alarm(disk: DiskState, event: Alarm) -> DiskState:
+    if event.what == "database restored":
+        return replace(disk, has_unsaved_restore=True)
     if event.what == "invalid snapshot":
         return replace(disk, skipped_zxid=max(disk.skipped_zxid, int(event.zxid or 0)))
     return _record_failed_write(disk) if event.what == "log thread died" else disk

@@ -59,6 +59,7 @@ class ChoiceDescriber:
             extra_paths=self._redact(sorted(extra)),
             given_up=self._summarize(given_up),
             brought_back=self._summarize(brought_back),
+            failed_digest=kept.mismatch.zxid if kept.mismatch and not kept.mismatch.is_in_snapshot else None,
         )
         *steps, last = choice.steps
         last = replace(last, given_up_folders=tuple(self._list_folders(kept, choice)))
@@ -109,6 +110,7 @@ class ChoiceDescriber:
 
         def has_own_data(disk: Disk) -> bool:
             is_rival = disk in ensemble.at_stake and ensemble.are_rivals(kept, disk)
+            is_rival |= self._comparer.have_fork(kept, disk)
             is_ahead = max(disk.shown_zxid, disk.snapshot_end) > max(kept.last_zxid, kept.snapshot_end)
             return is_rival or is_ahead or not list_holders(disk, [kept], self._comparer.list_relatives(kept))
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.formats.zxids import get_counter, make_zxid
-from zabcheck.traces.disks.forks import have_different_records, list_different_records
+from zabcheck.traces.disks.forks import has_reversed_times, have_different_records, list_different_records
 from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.disks.unlinked import (
     have_same_beginning,
@@ -48,7 +48,8 @@ class TreeComparer:
     ) -> None:
         """``known`` is the comparison of all disks as they were found, if it has been made."""
         self._may_precede = cache(may_precede)
-        self._list_unconfirmed = cache(partial(list_unconfirmed_writes, was_disk_lost=was_disk_lost))
+        self._has_reversed_times, self._was_disk_lost = cache(has_reversed_times), was_disk_lost
+        self._list_unconfirmed = cache(self._compute_unconfirmed)
         # By the ids and files of the disks.
         self._results = {self._identify(self.number(found)): known} if known else {}
         # The snapshot of each disk that fails no digest but those that another tree may have computed.
@@ -119,8 +120,7 @@ class TreeComparer:
         trees = self.compare([kept, other])
         is_unlinked = len(trees.replicas) < 2 and other.last_zxid < kept.last_zxid
         if is_unlinked and not have_different_records(kept, other) and have_same_beginning(other, kept):
-            # Later transactions explain its other differences.
-            return sorted({*list_missed_writes(other, kept), *self._list_unconfirmed(other, kept)})
+            return self.list_doubtful_writes(other, kept)  # later transactions explain its other differences
         if trees.has_two_histories or not 0 < len(trees.differences) == trees.difference_count:
             return list_other_znodes(kept, other)
         return (
@@ -128,6 +128,14 @@ class TreeComparer:
             for each in trees.differences
             if kept.server in each.missing_on or {*each.fields} - {"cversion", "pzxid"}
         )
+
+    def list_doubtful_writes(self, older: Disk, newer: Disk) -> list[str]:
+        """Return the znodes with a write on the older disk that the newer one lacks, or may lack by their Stats."""
+        return sorted({*list_missed_writes(older, newer), *self._list_unconfirmed(older, newer)})
+
+    def _compute_unconfirmed(self, older: Disk, newer: Disk) -> list[str]:
+        may_repeat_zxids = self._was_disk_lost or self._has_reversed_times(older, newer)
+        return list_unconfirmed_writes(older, newer, may_repeat_zxids=may_repeat_zxids)
 
     def check(self, disks: Sequence[Disk], *, is_strict: bool = False) -> Iterator[Doubt]:
         """Yield a doubt unless the comparison finishes without a difference, and the skipped disks fit the newest.
@@ -168,9 +176,8 @@ class TreeComparer:
 
         if not self._may_precede(older, newer):
             return False
-        return not self._list_unconfirmed(older, newer) or any(
-            map(are_replayed_together, (disks, [older, newer]))
-        )
+        is_doubtful = self._list_unconfirmed(older, newer) or self._has_reversed_times(older, newer)
+        return not is_doubtful or any(map(are_replayed_together, (disks, [older, newer])))
 
 
 def _select_for_replay(disks: Mapping[int, Disk]) -> list[int]:
@@ -180,7 +187,7 @@ def _select_for_replay(disks: Mapping[int, Disk]) -> list[int]:
         return list(disks)
     own = [sid for sid, disk in disks.items() if disk.covered_zxid]
     others = sorted(disks.keys() - own, key=lambda sid: (disks[sid].last_zxid, sid))
-    return own and [*own, *{tuple(run.first for run in disks[sid].runs[:1]): sid for sid in others}.values()]
+    return [*own, *{tuple(run.first for run in disks[sid].runs[:1]): sid for sid in others}.values()]
 
 
 def _list_other_histories(trees: ReplicaComparison) -> tuple[int, ...]:

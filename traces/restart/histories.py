@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import get_parent_path
-from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
-from zabcheck.traces.disks.forks import find_fork, share_record
+from zabcheck.traces.disks.forks import find_fork, list_different_records, read_time, share_record
 from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
@@ -75,6 +73,7 @@ class HistoryComparer:
     def __init__(self, ensemble: StoppedEnsemble) -> None:
         self._ensemble = ensemble
         self._find_fork, self._have_same_beginning = cache(find_fork), cache(_have_same_beginning)
+        self._list_different_records = cache(lambda one, other: [*list_different_records(one, other)])
         self.list_relatives, self._list_spans = cache(self._list_relatives), cache(self._compute_spans)
         self.find_own_writes, self._build_ranges = cache(self._find_own_writes), cache(self._compute_ranges)
 
@@ -137,14 +136,24 @@ class HistoryComparer:
     def _locate_fork(self, one: Disk, other: Disk) -> tuple[int | None, bool]:
         """Return the first zxid that is known to stand for two transactions, and whether no earlier one can."""
         is_damaged = not all((each.repaired or each).is_sound for each in (one, other))
-        if not (is_damaged or self._ensemble.are_rivals(one, other)):
+        forks = [*self._list_inherited_forks(one, other), *self._list_inherited_forks(other, one)]
+        if not (forks or is_damaged or self._ensemble.are_rivals(one, other)):
             return None, True
-        fork = self._find_fork(one, other)
+        fork = min(filter(None, (*forks, self._find_fork(one, other))), default=None)
         if fork is None:
             return None, is_damaged or share_record(one, other) or self._have_same_beginning(one, other)
         if get_counter(fork) > 1:
             return fork, one.has_record(fork - 1) and other.has_record(fork - 1)
         return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
+
+    def _list_inherited_forks(self, one: Disk, other: Disk) -> Iterator[int]:
+        """Yield the forks between ``other`` and a third log, before a record that this log shares with ``one``."""
+        for third in (*self._ensemble.supplied, *self._ensemble.copies.folders):
+            for fork in self._list_different_records(third, other):
+                later = clip_runs(third.runs, fork, third.last_zxid)
+                is_shared = any(clip_runs(one.runs, each.first, each.last) for each in later)
+                if is_shared and not self._list_different_records(third, one):
+                    yield fork
 
     def _may_hide_fork(self, one: Disk, other: Disk) -> bool:
         """Return whether the trees differ, and no common record shows up to where the zxids mean the same."""
@@ -224,7 +233,7 @@ class HistoryComparer:
         later = self._find_own_part(other, holder)
         changed = {path for txn in later.read() for path in list_changed_paths(txn.effective_operations)}
         is_older = holder.covered_or_logged_zxid <= other.covered_or_logged_zxid
-        certain = {*list_missed_writes(holder, other)} if is_older else set()
+        certain = {*self._ensemble.trees.list_doubtful_writes(holder, other)} if is_older else set()
 
         def may_have_unlogged_change(path: str) -> bool:
             if path in others:
@@ -256,7 +265,7 @@ class HistoryComparer:
             is_idle = earlier.possible_epoch > get_epoch(earlier.covered_or_logged_zxid)
             if is_idle and (earlier not in copies or self.are_related(later, earlier)):
                 return False
-            time, earlier_time = (_read_time(each, each.covered_or_logged_zxid) for each in (later, earlier))
+            time, earlier_time = (read_time(each, each.covered_or_logged_zxid) for each in (later, earlier))
             return time is not None and earlier_time is not None and time > earlier_time
 
         signs = (has_later_epoch, has_later_record)
@@ -309,13 +318,6 @@ def _join_segments(disks: Iterable[Disk], first: int, last: int) -> list[LogSegm
 
 def _count(segments: Iterable[LogSegment]) -> int:
     return sum(each.last - each.first + 1 for each in segments)
-
-
-def _read_time(disk: Disk, zxid: int) -> int | None:
-    with suppress(UnreadableError):
-        for _, payload in read_segments(clip_runs(disk.runs, zxid, zxid)):
-            return decode_txn(payload, "a transaction").time
-    return None
 
 
 def _identify(stats: Mapping[str, StatPersisted], path: str) -> tuple[int, ...] | None:

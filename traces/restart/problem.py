@@ -272,6 +272,8 @@ class StoppedEnsemble:
         sids = frozenset(disk.server for disk in starting)
         started = [disk for sid, disk in disks.items() if sid not in self.down]
         doubts = list(check_setup(self.recording, started))
+        if restored := [sid for sid, each in self.reader.histories.items() if each.disk.has_unsaved_restore]:
+            doubts.append(Doubt(DoubtKind.UNSAVED_RESTORE, tuple(sorted(restored))))
         if outdated := [disk.server for disk in started if disk.recovery.faults.unapplied]:
             return (*doubts, Doubt(DoubtKind.UNKNOWN_OPERATION, tuple(outdated)))
         if missing := [

@@ -137,6 +137,7 @@ class DoubtKind(StrEnum):
     LATER_PROBE = "later probe"
     LATER_FILE = "later file"
     LATER_LOG = "later log"
+    UNSAVED_RESTORE = "unsaved restore"
     UNREAD_DATA = "unread data"
     EARLIER_LOSS = "earlier loss"
     OPEN_CHOICE = "open choice"

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 import zabcheck
-from tests.traces.outages import emptied
+from tests.traces.outages import emptied, serving
 from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, write_ensemble, zxids
 from tests.traces.restart.test_fates import LATER, TAIL, add_copy, write_parts
@@ -206,6 +206,56 @@ def test_an_overwritten_write_needs_a_choice_only_if_the_logs_show_a_lost_disk(t
         (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
     choices = index_choices(tmp_path)
     assert (len(choices), "3" in choices) == (2, True)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", [("set_data", "/a", b"new"), ("set_acl", "/a", 1)], ids=["set", "acl"])
+def test_a_lower_zxid_with_a_later_time_is_another_history(change, tmp_path):
+    first = create_nodes(leader := Leader(), "/a")
+    sets = [
+        leader.commit(leader.set_acl("/a", 3)),
+        *(leader.commit(leader.set_data("/a", b"old")) for _ in range(4)),
+    ]
+    write_parts(tmp_path, leader, (0,), (0,), (sets[-1], sets[-2:]))
+    leader.zxid, leader.tree, leader.time = first[-1], dict(leader.trees[first[-1]]), sets[-1] + 1000
+    reused = leader.commit(getattr(leader, change[0])(*change[1:]))
+    for home in ("s1", "s2"):
+        leader.write_log(tmp_path / home, [*first, reused])
+    choices = index_choices(tmp_path)
+    assert (choices.keys(), choices["1"].served_last, bool(choices["3"].loss.given_up)) == (
+        {"1", "3"},
+        True,
+        True,
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_saved", [True, False])
+def test_an_unsaved_admin_restore_withholds_the_plan(is_saved, tmp_path):
+    write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    for sid, log in serving(ALL[0]).items():
+        log.say(
+            "ZooKeeperServer", "Restored to a new database. lastProcessedZxid=1, nodeCount=9, sessionCount=0"
+        )
+        if is_saved:
+            log.say("FileTxnSnapLog", f"Snapshotting: {ALL[0]:#x} to /data/version-2/snapshot.{ALL[0]:x}")
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    plan = check(tmp_path).plan
+    assert [each.kind for each in plan.doubts] == ([] if is_saved else ["unsaved restore"])
+    assert (bool(plan.procedure), plan.choices) == (is_saved, ())
+
+
+@pytest.mark.slow
+def test_a_tree_that_fails_the_digests_is_no_pass_and_a_choice_says_so(tmp_path):
+    first = create_nodes(leader := Leader(), "/a")
+    leader.create("/restored")  # changes the tree without a record, as the admin command does
+    later = leader.commit(leader.set_data("/restored", b"x"))
+    log = [*first, later]
+    assert check(write_parts(tmp_path / "no snapshot", leader, *[(0, log)] * 3)).verdict == "incomplete"
+    plan = check(write_parts(tmp_path / "snapshot", leader, (0, log), (0, log), (first[-1], log))).plan
+    assert (
+        f"gives up the tree that clients saw from zxid {later:#x}" in dict(list_plan_fields(plan))["Keep 1"]
+    )
 
 
 @pytest.mark.slow
