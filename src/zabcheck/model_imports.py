@@ -7,13 +7,16 @@ program, so a test can patch them. A command has one model and no calling progra
 
 from __future__ import annotations
 
+import ast
 import os
 import sys
 import threading
+from collections import Counter
 from contextlib import contextmanager, suppress
-from functools import cached_property
+from functools import cached_property, lru_cache
 from importlib.machinery import PathFinder, SourceFileLoader
 from importlib.util import resolve_name
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -32,6 +35,8 @@ _lock = threading.RLock()
 _from_models: dict[str, list[tuple[ModuleType, Path, bytes | None]]] = {}
 # The entries that checks have left on ``sys.path``, by identity: the program may add equal ones.
 _left_on_path: dict[int, str] = {}
+# Stands for a name that a module computes and passes to `importlib.import_module` or `__import__`.
+_ANY_NAME = "*"
 
 
 class ModelImports:
@@ -79,11 +84,16 @@ class ModelImports:
         return bool(edited)
 
     def require_own_modules(self) -> None:
-        """Raise `UsageError` if the model imports a name that is taken by another module than the one beside it."""
-        for name, own, loaded in self._list_shadowed():
-            if not _is_installed(loaded) and name in self._imported_names:
+        """Raise `UsageError` if an import of the model gives, or will give, another module than its own.
+
+        The model's own module is the one in its directories or else, since the model may have added any entry of
+        ``sys.path``, the one that is nearest to its file. In a command, no other model can have added an entry.
+        """
+        directories = [*self._directories, *(() if is_own_process() else _sort_path_by_distance(self._file))]
+        for name, own, other in chain(self._list_shadowed(directories), self._list_misdirected(directories)):
+            if not _is_installed(other) and own != self._file and self._may_import(name):
                 raise UsageError(
-                    f"{self._file}:1: the model's module '{name}' ({own}) is shadowed by another module ({loaded})",
+                    f"{self._file}:1: the model's module '{name}' ({own}) is shadowed by another module ({other})",
                     hint="rename one of them"
                     + ("" if self._is_active else ", or give the model by the path of its file"),
                 )
@@ -180,7 +190,7 @@ class ModelImports:
 
     def _list_foreign(self) -> Iterator[str]:
         """Yield the names of the loaded modules that this model would not get in a process of its own."""
-        for name, _, loaded in self._list_shadowed():
+        for name, _, loaded in self._list_shadowed(self._directories):
             if not _is_installed(loaded) or self._replaces_library(name):
                 yield name
         for name, entries in _from_models.items():
@@ -197,16 +207,33 @@ class ModelImports:
             if usual and not _is_same_file(usual, self._resolve(name)):
                 yield name
 
-    def _list_shadowed(self) -> Iterator[tuple[str, Path, Path]]:
-        """Yield each name that has a file in the model's directories but was loaded from another, with both files."""
-        directories = self._directories
-        present = {name.removesuffix(".py") for each in directories for name in _list_directory(each)}
+    def _list_shadowed(self, directories: Sequence[str]) -> Iterator[tuple[str, Path, Path]]:
+        """Yield each name that has a file in the directories but was loaded from another, with both files."""
+        present = _count_top_names(directories)
         for name, module in list(sys.modules.items()):
-            if _get_top_name(name) in present and not _is_reserved(name):
+            if _get_top_name(name) in present:
                 own, loaded = _locate(name, directories), _get_file(module)
                 # A module without a file is a stub that the program has put there.
                 if own and loaded and not _is_same_file(own, loaded):
                     yield name, own, loaded
+
+    def _list_misdirected(self, directories: Sequence[str]) -> Iterator[tuple[str, Path, Path]]:
+        """Like `_list_shadowed`, for the modules that are not loaded yet, such as those that a transition imports."""
+        repeated = {name for name, count in _count_top_names(directories).items() if count > 1}
+        if not repeated:  # spares the parsing of the model's modules
+            return
+        path = [*self._directories, *sys.path] if self._is_active else sys.path
+        for name in sorted((repeated | self._imported_names) - sys.modules.keys()):
+            is_in_loaded_package = _get_file(sys.modules.get(name.rpartition(".")[0])) is not None
+            if _get_top_name(name) in repeated and not is_in_loaded_package:
+                own, found = _locate(name, directories), _locate(name, path)
+                if own and found and not _is_same_file(own, found):
+                    yield name, own, found
+
+    def _may_import(self, name: str) -> bool:
+        names = self._imported_names
+        is_for_pytest = name.rpartition(".")[2] == "conftest"  # many directories have one
+        return name in names or (_ANY_NAME in names and not is_for_pytest)
 
     def _replaces_library(self, name: str) -> bool:
         """Return whether the model's module ``name`` takes precedence over an installed one of that name."""
@@ -234,7 +261,7 @@ class ModelImports:
 
     @cached_property
     def _imports_by_module(self) -> Mapping[str, set[str]]:
-        """The names in the import statements of the model's module, and of the user's modules that it reaches."""
+        """The names that the model's module imports, and those of each module of the user that it reaches."""
         imports = {self._name: _list_imports(self._file, self._name)}
         pending, seen = {*imports[self._name], *_list_prefixes(self._name)}, {self._name}
         while pending:
@@ -303,6 +330,25 @@ def _locate(name: str, directories: Iterable[str]) -> Path | None:
     return None
 
 
+def _sort_path_by_distance(file: Path) -> list[str]:
+    """Return the user's directories on ``sys.path``, first those that share the most parents with ``file``."""
+    parents = set(file.resolve().parents)
+    entries = (Path(os.path.realpath(entry)) for entry in sys.path if isinstance(entry, str))
+    directories = [entry for entry in entries if not _is_installed(entry)]
+    directories.sort(key=lambda entry: -len(parents.intersection((entry, *entry.parents))))
+    return list(map(str, directories))
+
+
+def _count_top_names(directories: Iterable[str]) -> Counter[str]:
+    """Return, for each name that a user's module or package may have, the number of directories that have it."""
+    return Counter(
+        name
+        for directory in set(map(os.path.realpath, directories))
+        for name in {entry.removesuffix(".py") for entry in _list_directory(directory)}
+        if name.isidentifier() and not name.startswith("__") and not _is_reserved(name)
+    )
+
+
 def _list_directory(directory: str) -> list[str]:
     try:
         return [each.name for each in Path(directory).iterdir()]
@@ -318,15 +364,30 @@ def _read_source(file: Path) -> bytes | None:
 
 
 def _list_imports(file: Path, name: str) -> set[str]:
-    """Return the absolute names that the import statements in ``file``, the module ``name``, may refer to."""
+    """Return the absolute names that the imports in ``file``, the module ``name``, may refer to."""
     package = name if file.name == "__init__.py" else name.rpartition(".")[0]
     names: set[str] = set()
     with suppress(SyntaxError, ValueError, RecursionError):  # importing the file reports these
-        for level, targets in parse_imports(_read_source(file) or b""):
+        for level, targets in _parse_all_imports(_read_source(file) or b""):
             for target in targets:
                 with suppress(ImportError):
                     names.update(_list_prefixes(resolve_name("." * level + target, package)))
     return names
+
+
+@lru_cache(maxsize=1024)
+def _parse_all_imports(source: bytes) -> tuple[tuple[int, tuple[str, ...]], ...]:
+    """Like `parse_imports`, but also with the calls of `importlib.import_module` and `__import__`."""
+    imports = list(parse_imports(source))
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Call(ast.Name(function) | ast.Attribute(attr=function), arguments) if function in (
+                "import_module",
+                "__import__",
+            ):
+                literal = arguments[0].value if arguments and isinstance(arguments[0], ast.Constant) else None
+                imports.append((0, (literal if isinstance(literal, str) else _ANY_NAME,)))
+    return tuple(imports)
 
 
 def _take_modules(tops: set[str]) -> dict[str, ModuleType]:
