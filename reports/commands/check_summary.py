@@ -78,7 +78,7 @@ def summarize_check(result: CheckResult) -> Summary:
         lambda console: _print_body(console, result),
         tuple(sorted(caveats, key=lambda field: _CAVEAT_ORDER.index(field.label))),
         None if is_composed_pass or is_suite else _describe_work(result),
-        warnings=(str(result.copy_warning),) if result.copy_warning else (),
+        warnings=result.quiet_warnings,
     )
 
 

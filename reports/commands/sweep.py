@@ -70,9 +70,11 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     if any(row.result and row.result.composition for row in rows):
         suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
-    found = (row.result.copy_warning for row in rows if row.result and row.result.copy_warning)
-    warnings = tuple({warning.where: str(warning) for warning in found}.values())
     results = [row.result for row in rows if row.result]
+    # The text of a warning on copying can differ between scopes, so its location identifies it.
+    locations = {str(each.copy_warning): each.copy_warning.where for each in results if each.copy_warning}
+    found = (text for result in results for text in result.quiet_warnings)
+    warnings = tuple({locations.get(text, text): text for text in found}.values())
     limits = (
         Field(*caveat)
         for result in results

@@ -113,3 +113,46 @@ def test_a_validation_warns_of_a_hidden_file(capsys):
     capsys.readouterr()
     assert main(["validate", "run.jsonl", "--model", "peterson"]) == 0
     assert " ".join(capsys.readouterr().out.split()).count(f"Warning: {warning}") == 1
+
+
+LATE_GUARD = """\
+from dataclasses import dataclass
+from zabcheck.checker import Model, option, require
+
+@dataclass(frozen=True)
+class Scope:
+    n: int = option(1, "has no effect")
+
+@dataclass
+class State:
+    done: bool = False
+
+model = Model("late", "asserts before its guard", Scope)
+model.initial(lambda scope: State())
+once = model.assertion("once", "the step runs once")
+
+@model.transition()
+def finish(s):
+    once.check(not s.done)
+    require(not s.done)
+    s.done = True
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "warning"),
+    [
+        ("check late.py", "the assertion once fails in finish"),
+        ("check late.py --n 1..2", "the assertion once fails in finish"),
+        ("simulate late.py --walks 3", "the assertion once fails in finish"),
+        ("check two-phase-commit --rms 1", "is the built-in model"),
+        ("check two-phase-commit --rms 1..2", "is the built-in model"),
+    ],
+)
+def test_a_quiet_command_prints_a_warning_once(command, warning, capsys):
+    Path("late.py").write_text(LATE_GUARD)
+    Path("two_phase_commit.py").touch()
+    main([*command.split(), "--quiet"])
+    out, err = capsys.readouterr()
+    assert (out.count("\n"), err.count(warning)) == (1, 1)
