@@ -15,10 +15,22 @@ from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 
 if TYPE_CHECKING:
+    from collections.abc import Container, Iterable
+
     from zabcheck.checker.evaluation.selection import Selection
 
 # A loop may end only at a bound, so a run is followed past this many false bounds, and no further.
 MAX_LIFTED_BOUNDS = 10
+
+
+def describe_discarded(failures: Iterable[tuple[str, str]], violated: Container[str] = ()) -> list[str]:
+    """Return a warning on each of `AssertionLog.discarded` whose assertion is not ``violated`` anyway."""
+    return [
+        f"the assertion {name} fails in {transition}, but a later guard disables that step, so the failure "
+        "does not count; move the guard up, above the assertion"
+        for name, transition in sorted(failures)
+        if name not in violated
+    ]
 
 
 class AssertionLog:

@@ -11,6 +11,7 @@ from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
 from zabcheck.checker.dsl.scope import list_main_bounds
+from zabcheck.checker.evaluation.assertion_log import describe_discarded
 from zabcheck.checker.exploration.problem import UNDECIDED_UNDER_SYMMETRY, read_peak_memory
 from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.exploration.vacuity import describe_coverage, find_vacuous, group_by_reason
@@ -101,7 +102,10 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         *(r for r in on_pass if not isinstance(r, Suggestion) and not _concerns_unchecked(r, problem)),
         *(_describe_unchecked(problem) if verdict == "holds" or (stats.walks and may_hold) else ()),
         *_describe_empty_domains(problem),
-        *_describe_discarded_failures(stats),
+        *(
+            Remark(RemarkKind.WARNING, text)
+            for text in describe_discarded(stats.discarded_failures, stats.hits)
+        ),
         *_describe_low_coverage(problem, stats),
         *group_by_reason(RemarkKind.VACUOUS, vacuity_reasons, "vacuous"),
         *group_by_reason(RemarkKind.UNDECIDED, undecided, "undecided"),
@@ -220,17 +224,6 @@ def _describe_empty_domains(problem: Problem) -> tuple[Remark, ...]:
         if t.name not in instantiated and not t.is_shipped
     }
     return group_by_reason(RemarkKind.WARNING, reasons)
-
-
-def _describe_discarded_failures(stats: SearchStats) -> Iterator[Remark]:
-    """Yield a warning on each assertion that is not violated, but failed in a step that a guard then disabled."""
-    for name, transition in sorted(stats.discarded_failures):
-        if name not in stats.hits:
-            yield Remark(
-                RemarkKind.WARNING,
-                f"the assertion {name} fails in {transition}, but a later guard disables that step, so the failure "
-                "does not count; move the guard up, above the assertion",
-            )
 
 
 def _describe_cut_steps(traces: Iterable[Trace]) -> Iterator[str]:

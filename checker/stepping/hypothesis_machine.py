@@ -5,14 +5,17 @@ Hypothesis is an optional dependency, and is imported only when a machine is bui
 
 from __future__ import annotations
 
+import sys
 import warnings
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.assertion_log import describe_discarded
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS, Stepper
+from zabcheck.running_test import warn_running_test
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -44,14 +47,17 @@ def state_machine(
         properties: the names of the properties to check; all if empty.
 
     Raises:
-        UsageError: Hypothesis is not installed, a name is unknown, or the scope is invalid.
+        UsageError: Hypothesis is not installed, a name is unknown, the scope is invalid, or another module
+            shadows one of the model.
     """
     try:
         from hypothesis import stateful  # noqa: PLC0415 - optional
         from hypothesis import strategies as st  # noqa: PLC0415
     except ImportError as error:
         raise UsageError("state_machine() needs Hypothesis", hint="run `pip install hypothesis`") from error
-    query = build_query(model, scope, Options(properties=tuple(properties)), variant)
+    from zabcheck.model_loader import load_model  # noqa: PLC0415 - a higher layer
+
+    query = build_query(load_model(model), scope, Options(properties=tuple(properties)), variant)
     stepper = Stepper(model, query.varied_scope, query.options.properties)
     selection = stepper.evaluator.selection
     checked = {prop.name for prop in selection.checked if prop.kind in SAFETY_KINDS}
@@ -65,6 +71,7 @@ def state_machine(
             "the machine checks no property, because none is about safety in this scope", stacklevel=2
         )
     instances = selection.transitions
+    printed: set[str] = set()
 
     @lru_cache(_STATE_CACHE_SIZE)
     def group_successors(state: State) -> dict[Instance, dict[str, State]]:
@@ -107,6 +114,13 @@ def state_machine(
                 str(status) for status in stepper.evaluate_properties(self.state) if status.violated
             ]:
                 raise AssertionError("; ".join(violations))
+
+        def teardown(self) -> None:
+            """Warn of assertions that failed in disabled steps. `warnings.warn` would fail under ``-W error``."""
+            for text in describe_discarded(stepper.evaluator.assertion_log.discarded):
+                if not warn_running_test(text) and text not in printed:
+                    printed.add(text)
+                    sys.stderr.write(f"zabcheck: warning: {text}\n")
 
     if len(stepper.initial) > 1:
 

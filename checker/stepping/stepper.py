@@ -124,6 +124,14 @@ class Stepper:
         guard = find_false_guard(self.evaluator, state, instances[0])
         raise StepNotEnabled(str(guard) if guard else "the step's choices are not available in this state")
 
+    def list_outcomes(self, state: State, name: str) -> list[Successor]:
+        """Return the enabled steps that differ from the step ``name`` at most in their choices."""
+        return [
+            Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
+            for instance in self.resolve_step(name)
+            for choices, after in self.evaluator.successors(state, instance)
+        ]
+
     def resolve_step(self, name: str) -> list[Instance]:
         """Return the instances that a step name may denote; raise `UsageError` if there are none in this scope."""
         instances = self._instances.get(name.rpartition(" #")[0]) or self._instances.get(name)

@@ -316,6 +316,17 @@ def test_each_property_has_one_trace_and_each_transition_one_count(check):
     assert result.transitions["a0"].fired == 2
 
 
+@pytest.mark.parametrize(("failure", "verdict"), [(0, "holds"), (2, "violated")], ids=["stutters", "changes"])
+def test_a_path_may_repeat_an_option_only_if_it_changes_the_state(check, failure, verdict):
+    def attempt(s):
+        require(s.x != 1)
+        s.x = choose((1, failure - s.x))
+
+    model = build(attempt)
+    model.leads_to(at(0), at(1), name="p")
+    assert check(model).verdict == verdict
+
+
 def test_each_row_has_a_test():
     table = PAGE.partition("## Terms")[2].partition("## ")[0]
     assert set(re.findall(r"^\| (.+?) \| ", table, re.MULTILINE)[1:]) == TESTED

@@ -20,6 +20,10 @@ def offered(zabcheck):
     return zabcheck(TPC), zabcheck(TPC, variant="hasty")
 
 @pytest.fixture
+def factory(zabcheck):
+    return lambda: zabcheck(TPC)
+
+@pytest.fixture
 def later(zabcheck):
     checks = []
     yield lambda: checks.append(zabcheck(TPC))
@@ -59,6 +63,14 @@ TESTS = {
     "one_of_those_offered": ("offered", "offered[0].holds()", "passed"),
     "none_of_those_offered": ("offered", "assert offered", "error"),
     "offered_without_parentheses": ("offered", "offered[0].holds(); assert offered[1].holds", "error"),
+    "printed": ("zabcheck", "print(zabcheck(TPC))", "failed"),
+    "factory": ("factory", "factory().holds(); factory().holds()", "passed"),
+    "second_of_a_factory": ("factory", "factory().holds(); assert factory()", "error"),
+    "second_of_a_request": (
+        "request",
+        "z = request.getfixturevalue('zabcheck'); z(TPC).holds(); z(TPC)",
+        "error",
+    ),
     "run_at_teardown": ("later", "later()", "passed"),
 }
 

@@ -3,9 +3,11 @@
 from dataclasses import dataclass, make_dataclass
 
 import pytest
+from hypothesis import settings
+from hypothesis.stateful import run_state_machine_as_test
 
 from tests.model import votes
-from zabcheck.checker import Model, option, require, state_machine
+from zabcheck.checker import Model, choose, option, require, state_machine
 
 FAILED = pytest.fail.Exception
 DECIDED = (*["vote()"] * 4, "decide()")
@@ -91,3 +93,65 @@ def test_a_model_may_name_an_option_like_one_of_zabcheck(zabcheck, name):
 def test_a_state_machine_warns_of_a_property_that_it_cannot_decide(name):
     with pytest.warns(UserWarning, match=f"selecting {name} has no effect"):
         state_machine(link, properties=[name])
+
+
+@dataclass
+class Counter:
+    n: int = 0
+
+
+dice = Model("dice", "Adds one of several numbers", Scope)
+dice.initial(lambda scope: Counter())
+dice.invariant(name="not_five")(lambda s: s.n != 5)
+is_low = dice.assertion("is_low", "only a low sum is reset")
+
+
+@dice.transition()
+def add(s):
+    amount = choose((0, 1, 2, 3))
+    require(amount and s.n < 4)
+    s.n += amount
+
+
+@dice.transition()
+def reset(s):
+    is_low.check(s.n < 3)
+    require(s.n < 3)
+    s.n = 0
+
+
+def get_caveats(request):
+    return [text for name, text in request.node.user_properties if name == "caveat"]
+
+
+def test_a_step_without_a_suffix_stands_for_all_outcomes(zabcheck, request):
+    check = zabcheck(dice)
+    check.along("add()").keeps("not_five")
+    check.along("add() #1", "add()").keeps("not_five")
+    check.along("add()", "add()").violates("not_five")
+    for steps in (("add()", "add()"), ("add()", "add() #2"), ("add() #3", "add()")):
+        with pytest.raises(FAILED, match="after step 2, not_five is false"):
+            check.along(*steps).keeps("not_five")
+    check.along("add() #3", "add() #3", "add() #1").keeps("not_five")  # no outcome of the last is enabled
+    assert get_caveats(request) == []
+
+
+def test_a_disabled_outcome_of_an_enabled_step_gives_a_warning(zabcheck, request):
+    zabcheck(dice).along("add() #3", "add() #0").keeps("not_five")
+    (warning,) = get_caveats(request)
+    assert "step 2, because 'add() #0' is disabled, although 'add() #1' is enabled" in warning
+
+
+def test_a_schedule_warns_of_an_assertion_in_a_disabled_step(zabcheck, request):
+    zabcheck(dice).along("add() #2", "reset()").keeps("is_low")
+    assert get_caveats(request) == []
+    zabcheck(dice).along("add() #3", "reset()").keeps("is_low")
+    (warning,) = get_caveats(request)
+    assert warning.startswith("Warning: the assertion is_low fails in reset")
+
+
+def test_a_state_machine_warns_of_an_assertion_in_a_disabled_step(request):
+    machine = state_machine(dice, properties=["is_low"])
+    run_state_machine_as_test(machine, settings=settings(max_examples=10, derandomize=True, deadline=None))
+    (warning,) = get_caveats(request)
+    assert warning.startswith("Warning: the assertion is_low fails in reset")

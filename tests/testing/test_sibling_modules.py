@@ -13,7 +13,7 @@ from types import ModuleType
 import pytest
 
 import zabcheck as api
-from zabcheck.checker import Options, UsageError
+from zabcheck.checker import Options, UsageError, state_machine
 from zabcheck.model_loader import load_model
 
 MODEL = """\
@@ -54,6 +54,7 @@ LAYOUTS = {
         "counter.py",
     ),
     "dynamic": ("LIMIT = __import__('limits').LIMIT", "limits.py", {}, "counter.py"),
+    "computed": ("LIMIT = __import__('LIMITS'.lower()).LIMIT", "limits.py", {}, "counter.py"),
     "package": ("from parts.limits import LIMIT", "parts/limits.py", {"parts/__init__.py": ""}, "counter.py"),
     "namespace": ("from parts import limits; LIMIT = limits.LIMIT", "parts/limits.py", {}, "counter.py"),
     "in a package": (
@@ -65,6 +66,12 @@ LAYOUTS = {
     "in a namespace": ("from .limits import LIMIT", "parts/limits.py", {}, "parts/counter.py"),
     "absolute in a package": (PLAIN, "parts/limits.py", {"parts/__init__.py": ""}, "parts/counter.py"),
     "inserted path": (LIBRARY.format("insert(0, ") + PLAIN, "lib/limits.py", {}, "counter.py"),
+    "path outside": (
+        LIBRARY.format("append(").replace("'lib'", "'../lib'") + PLAIN,
+        "lib/limits.py",
+        {},
+        "spec/counter.py",
+    ),
     "appended path": (LIBRARY.format("append(") + PLAIN, "lib/limits.py", {}, "counter.py"),
 }
 
@@ -78,7 +85,7 @@ def _isolate(tmp_path, monkeypatch):
     monkeypatch.undo()
     sys.path[:] = path
     for name in list(sys.modules):
-        if name.partition(".")[0] in ("limits", "middle", "common", "parts", "counter"):
+        if name.partition(".")[0] in ("limits", "middle", "common", "parts") or name.startswith("counter"):
             del sys.modules[name]
 
 
@@ -179,6 +186,43 @@ def test_an_imported_model_with_the_module_of_another_is_refused(is_lazy, monkey
     for source in (module, module.model):
         with pytest.raises(UsageError, match=r"'limits' \(.*bad.limits.py\) is shadowed by .*good.limits.py"):
             api.check(source)
+
+
+def import_model(path):
+    """Import a model as a test beside it would, under a name of its own."""
+    name = f"counter_{path.relative_to(Path.cwd()).parts[0]}"
+    path.with_stem(name).write_text(path.read_text())
+    sys.path.insert(0, str(path.parent))
+    importlib.invalidate_caches()
+    return importlib.import_module(name).model
+
+
+def get_verdict(source):
+    try:
+        return api.check(source).verdict
+    except UsageError as error:
+        return "refused" if "is shadowed" in str(error) else str(error)
+
+
+@pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
+@pytest.mark.parametrize("give", [Path, import_model], ids=["path", "object"])
+@pytest.mark.parametrize(
+    "layout",
+    ["dynamic", "computed", "absolute in a package", "inserted path", "appended path", "path outside"],
+)
+def test_no_model_gets_the_module_of_an_imported_one(layout, give, is_lazy):
+    paths = write(layout, is_lazy=is_lazy)
+    assert get_verdict(import_model(paths["good"])) == "holds"
+    assert get_verdict(give(paths["bad"])) in ("violated", "refused")
+
+
+@pytest.mark.parametrize("layout", ["sibling", "package", "namespace", "computed", "inserted path"])
+def test_an_imported_model_is_refused_if_a_transition_would_import_another_module(layout):
+    bad, good = map(import_model, reversed(write(layout, is_lazy=True).values()))
+    assert get_verdict(bad) == "refused"
+    with pytest.raises(UsageError, match="is shadowed"):
+        state_machine(bad)
+    assert get_verdict(good) == "holds"
 
 
 def test_a_library_directory_that_the_program_shadows_is_never_a_pass(monkeypatch):

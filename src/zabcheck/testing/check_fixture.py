@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -118,6 +118,11 @@ class ModelAssertions:
                 self._use.is_announced = True
             return object.__getattribute__(self, name)
 
+    def __repr__(self) -> str:
+        """Show the description. Printing or logging a check does not count as reading it."""
+        values = (f"{each.name}={vars(self)[each.name]!r}" for each in fields(self) if each.repr)
+        return f"{type(self).__name__}({', '.join(values)})"
+
     def holds(self) -> CheckResult:
         """Assert that every selected property (by default all) holds in the whole scope."""
         query, result = self._run_query()
@@ -142,6 +147,7 @@ class ModelAssertions:
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
         """Return the schedule that takes ``steps``, such as ``deliver(s1, s2)``, from an initial state.
 
+        A step without a suffix such as ``#1`` stands for all of its outcomes.
         With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
         """
         try:

@@ -15,6 +15,7 @@ class CheckUse:
     """The use of one check that the ``zabcheck`` fixture has built."""
 
     where: str = ""  # ``file:line`` of the call that built the check
+    is_required: bool = False  # built during the test's call, and so not one of several that a fixture offers
     is_read: bool = False  # the test read the check's description, such as its model
     is_announced: bool = False  # the test looked up an assertion, such as `holds`
     has_run: bool = False  # a search or a replay started, or the attempt raised an error
@@ -40,10 +41,10 @@ class CheckUse:
 class CheckUses(list[CheckUse]):
     """The uses of the checks that one fixture has built, in order."""
 
-    def require_each_run(self, start: int) -> None:
-        """Fail the test if it has not used one of the checks from the index ``start`` on."""
-        for use in self[start:]:
-            if not use.is_used:
+    def require_each_run(self) -> None:
+        """Fail the test if it has not used one of the required checks."""
+        for use in self:
+            if use.is_required and not use.is_used:
                 use.fail()
 
     def require_some_run(self) -> None:

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck import truth_tests
+from zabcheck import running_test
+from zabcheck.running_test import CAVEAT_PROPERTY, TRUTH_WARNING_PROPERTY
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -20,9 +21,7 @@ if TYPE_CHECKING:
 
 RECORDINGS_MARKER = "recordings"
 # Caveats are user properties, because Python's warnings would fail a suite that runs with ``-W error``.
-CAVEAT_PROPERTY = "caveat"
 MERGING_WARNING_PROPERTY = "merging_warning"
-TRUTH_WARNING_PROPERTY = "truth_warning"
 # These repeat some caveats, for programs that read pytest's JUnit XML.
 COPY_WARNING_PROPERTY = "copy_warning"
 RESTART_RISK_PROPERTY = "restart_risk"
@@ -56,10 +55,10 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 @pytest.hookimpl(hookwrapper=True)  # `wrapper` would keep pytest from starting with pluggy 1.0
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    """Give the test a warning if it or its fixtures take the truth of a result that did not pass."""
-    truth_tests.listeners.append(lambda text: _add_properties(item, [(TRUTH_WARNING_PROPERTY, text)]))
+    """Attach to the test the warnings of code that runs without a fixture, such as on the truth of a result."""
+    running_test.listeners.append(lambda name, text: _add_properties(item, [(name, text)]))
     yield
-    truth_tests.listeners.pop()
+    running_test.listeners.pop()
 
 
 @pytest.hookimpl(trylast=True)
@@ -72,11 +71,13 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_runtest_call(item: pytest.Item) -> None:
     """Fail a test that would pass although it has built a check and not run it.
 
-    The checks of other fixtures wait for the teardown, because these fixtures may still run them.
+    If the test got the fixture indirectly, it fails at teardown, because another fixture may still run the check.
     """
-    for name, count in item.stash.get(_BUILT_IN_SETUP, {}).items():
+    for name, uses in item.stash.get(_USES, {}).items():
+        for use in uses[item.stash[_BUILT_IN_SETUP].get(name, 0) :]:
+            use.is_required = True
         if isinstance(item, pytest.Function) and name in inspect.signature(item.function).parameters:
-            item.stash[_USES][name].require_each_run(start=count)
+            uses.require_each_run()
     item.stash[_HAS_PASSED] = True
 
 
@@ -153,6 +154,7 @@ def _provide_check(request: pytest.FixtureRequest) -> Iterator[CheckFixture]:
     yield CheckFixture(request.path.parent, request.node, uses)
     del stash[_USES][request.fixturename]
     if stash[_HAS_PASSED]:
+        uses.require_each_run()
         uses.require_some_run()
 
 

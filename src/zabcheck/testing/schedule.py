@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Protocol
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.evaluation.assertion_log import describe_discarded
 from zabcheck.checker.evaluation.dict_order import restart_on_dict_order
 from zabcheck.checker.stepping.stepper import PropertyStatus, StepNotEnabled, Stepper
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
+from zabcheck.testing.plugin import record_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,7 +33,10 @@ class _SearchAssertions(Protocol):
 
 
 class Schedule:
-    """A run of a model given by step names, replayed up to its first disabled step."""
+    """The runs of a model that take the named steps, replayed up to the first step that is disabled in all of them.
+
+    There are several runs if a step has several outcomes, and its name selects none.
+    """
 
     def __init__(
         self,
@@ -120,19 +125,49 @@ class Schedule:
     def _replay_with(self, stepper: Stepper, name: str) -> tuple[PropertyStatus | None, int, str]:
         for step in self._steps:
             stepper.resolve_step(step)  # rejects an unknown step, even after a disabled one
-        state = self._get_initial_state(stepper)
+        status, reached, blocked = self._follow_steps(stepper, name)
+        violated = [status.prop.name] if status else []
+        record_warnings(self._item, describe_discarded(stepper.evaluator.assertion_log.discarded, violated))
+        return status, reached, blocked
+
+    def _follow_steps(self, stepper: Stepper, name: str) -> tuple[PropertyStatus | None, int, str]:
+        states = [self._get_initial_state(stepper)]
         prerequisites = PrerequisiteTracker(stepper.evaluator)
         for number, step in enumerate(("", *self._steps)):
             try:
-                state = stepper.take_step(state, step).state if number else state
+                states = _take_step(stepper, states, step) if number else states
             except StepNotEnabled as reason:
                 instance = stepper.resolve_step(step)[0]
                 if prerequisites.skip_if_taken(instance):
                     continue
-                if (early := prerequisites.take_before(state, instance)) is None:
+                if (early := prerequisites.take_before(states[0], instance)) is None:
+                    if not self._needs_search(name):
+                        self._warn_of_other_outcomes(stepper, states, number)
                     return None, number - 1, f"{step}: {reason}"
-                state = stepper.take_step(early[1], step).state
-            status = stepper.get_status(state, name)
-            if status.violated or (status.holds and status.prop.kind is PropertyKind.GOAL):
-                return status, number, ""
+                states = _take_step(stepper, [early[1]], step)
+            for state in states:
+                status = stepper.get_status(state, name)
+                if status.violated or (status.holds and status.prop.kind is PropertyKind.GOAL):
+                    return status, number, ""
         return None, len(self._steps), ""
+
+    def _warn_of_other_outcomes(self, stepper: Stepper, states: list[State], number: int) -> None:
+        """Warn if only the choices of the disabled step ``number`` are unavailable, which may be a slip or a fix."""
+        step = self._steps[number - 1]
+        if others := [outcome for state in states for outcome in stepper.list_outcomes(state, step)]:
+            warning = (
+                f"the schedule stops at step {number}, because '{step}' is disabled, although '{others[0].name}' is "
+                f"enabled; to check every outcome, write '{stepper.format_step(others[0].step.instance)}'"
+            )
+            record_warnings(self._item, [warning])
+
+
+def _take_step(stepper: Stepper, states: list[State], step: str) -> list[State]:
+    """Return the states to which ``step`` leads from any of ``states``; raise `StepNotEnabled` if there are none."""
+    successors = dict.fromkeys(
+        outcome.state
+        for state in states
+        for outcome in stepper.list_outcomes(state, step)
+        if step in (outcome.name, stepper.format_step(outcome.step.instance))
+    )
+    return list(successors) or [stepper.take_step(states[0], step).state]  # raises, and names the false guard
