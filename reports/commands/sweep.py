@@ -13,6 +13,7 @@ from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.result import format_names
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
+from zabcheck.reports.commands.check_summary import list_quiet_warnings
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES
@@ -73,7 +74,7 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     results = [row.result for row in rows if row.result]
     # The text of a warning on copying can differ between scopes, so its location identifies it.
     locations = {str(each.copy_warning): each.copy_warning.where for each in results if each.copy_warning}
-    found = (text for result in results for text in result.quiet_warnings)
+    found = (text for result in results for text in list_quiet_warnings(result))
     warnings = tuple({locations.get(text, text): text for text in found}.values())
     limits = (
         Field(*caveat)
