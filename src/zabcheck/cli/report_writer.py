@@ -246,13 +246,14 @@ class ReportWriter:
 
 def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Suite:
     """Return ``build(command)``. The gate adapts the command to its directory, so it gets that separately."""
-    from zabcheck.reports.ci_formats.suite import describe_problems
+    from zabcheck.reports.ci_formats.suite import COPY_RULE, describe_problems
     from zabcheck.reports.text.sanitize import sanitize_text
 
     if (messages := gate_messages.get()) is None:
         return build(command)
     suite = build("")
     messages["locations"] = suite.locations_by_kind
+    messages["warning"] = next((case.message for case in suite.warnings if case.name == COPY_RULE), "")
     if suite.has_failed:
         explanation = describe_problems(suite)
         summary = next(case.summary for case in suite.cases if case.status == "failed") or explanation
