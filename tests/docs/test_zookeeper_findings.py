@@ -186,6 +186,10 @@ def test_sigterm_stops_the_servers(host):
         ("torn_multi", {"first": [1, 2, 3], "second": [2, 3]}, REPRODUCED),
         ("torn_multi", {"first": [1, 2, 3], "second": [1, 2, 3]}, NOT_REPRODUCED),
         ("torn_multi", {"first": [], "second": []}, UNDECIDED),
+        ("observer_sync", {"attempts": 2, "gaps": 1}, REPRODUCED),
+        ("observer_sync", {"attempts": 1, "gaps": 0}, NOT_REPRODUCED),
+        ("observer_sync", {"attempts": 2, "gaps": 0}, UNDECIDED),
+        ("observer_sync", {"attempts": 0, "gaps": 0}, UNDECIDED),
     ],
 )
 def test_observations_decide_the_exit_code(load, host, script, observed, expected):
@@ -235,6 +239,10 @@ def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load
         ("torn_multi control --jars 3.9.6", "not reproduced", 1),
         ("torn_multi resync --jars 3.9.6", "not reproduced", 1),
         ("torn_multi upgrade --jars 3.9.6", "not reproduced", 1),
+        ("observer_sync snap --jars 3.9.6", "observer: Getting a snapshot", 3),
+        ("observer_sync diff --jars 3.9.6", "observer: Getting a diff", 2),
+        ("observer_sync control --jars 3.9.6", "not reproduced", 1),
+        ("observer_sync diff --jars 3.8.6", "not reproduced", 1),
         ("interrupted_recovery gap --jars 3.9.6", "w23 w24", 3),
         ("interrupted_recovery gap --control --jars 3.9.6", "not reproduced", 1),
         ("interrupted_recovery snapshot --jars 3.9.6", "server 3: get /t -> NoNode", 1),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.zxids import unpack_zxid
 from zabcheck.traces.event import Activated, Base
 from zabcheck.traces.results.incident import BugSign
 
@@ -19,6 +20,8 @@ if TYPE_CHECKING:
 
 STRANDED_SERVER_BUG = "epoch-strands-server"
 REMOVED_LEADER_BUG = "reconfig-leader-removed"
+OBSERVER_SYNC_BUG = "observer-abandons-sync"
+SYNC_GAP = r"DIFF sync got proposal .*, expected (0x[0-9a-f]+)"
 # The error in each `Bug.sign`. It is searched in "ABOUT SERVER_MESSAGE", from the fields of a `ReportedError`.
 PATTERN_BY_BUG = {
     "ZOOKEEPER-4394": r'NullPointerException at Learner\.syncWithLeader|"pif" is null',
@@ -35,6 +38,7 @@ PATTERN_BY_BUG = {
     "reconfig-activated-early": "has a later activated configuration",
     REMOVED_LEADER_BUG: "not in the peer list",
     STRANDED_SERVER_BUG: "is less than accepted epoch",
+    OBSERVER_SYNC_BUG: SYNC_GAP,
 }
 
 
@@ -52,6 +56,8 @@ def list_bug_signs(
         if bug == REMOVED_LEADER_BUG:  # a wrong myid has the same message
             has_led = error.server in histories and histories[error.server].find(Activated)
             return not (has_led and members.config_history)
+        if bug == OBSERVER_SYNC_BUG:  # a real gap has the same message
+            return not _has_observer_skipped_reconfig(error, members)
         return False
 
     def is_sign(bug: str, error: ReportedError) -> bool:
@@ -68,3 +74,11 @@ def list_bug_signs(
         if first := next((error for error in errors if is_sign(bug, error)), None):
             bugs_by_error.setdefault(first, []).append(bug)
     yield from (BugSign(error, tuple(names)) for error, names in bugs_by_error.items())
+
+
+def _has_observer_skipped_reconfig(error: ReportedError, members: RecordedEnsemble) -> bool:
+    """Return whether an observer reports a gap that starts at the zxid of a recorded membership change."""
+    gap, history = re.search(SYNC_GAP, error.server_message), members.config_history
+    if not gap or not history or error.server not in members.recorded_observers:
+        return False
+    return any(config.version == unpack_zxid(int(gap[1], 16)) for config in history.configurations)

@@ -247,6 +247,23 @@ UNMODELED = (
         reason="the model's observers connect only to the leader",
     ),
     UnmodeledBug(
+        name="observer-abandons-sync",
+        title="an observer takes a reconfig for a gap",
+        affects="since 3.9.4",
+        harm=Harm.SERVER_FAILS,
+        precondition="a reconfig between two writes while an observer synchronizes",
+        feature=Feature.RECONFIG,
+        action="reconfigure only while `srvr` shows `Mode: observer` on every running observer",
+        trigger="A synchronizing observer receives a write, a reconfig and another write. It disconnects, and serves "
+        "no client until it has synchronized again.",
+        sign='"DIFF sync got proposal …, last queued …, expected …", where the expected zxid is that of a reconfig.',
+        sentence="A synchronizing learner rejects a gap in the zxids, but does not record the zxid of "
+        "INFORMANDACTIVATE.",
+        source="Learner.syncWithLeader",
+        reproduced_on=("3.9.5", "3.9.6"),
+        reason="the model's learners do not track the last zxid that they queued during synchronization",
+    ),
+    UnmodeledBug(
         name="ZOOKEEPER-4409",
         title="a closed socket kills a follower's log thread",
         affects="3.7.0-3.8.7, 3.9.0-3.9.2",

@@ -197,6 +197,29 @@ def test_sign_names_its_bug_only_in_an_affected_release(line, trace, affected, b
     assert diagnose(tmp_path, text, release=fixed).bug_signs == ()
 
 
+@pytest.mark.parametrize(
+    ("sid", "version", "release", "expected"),
+    [
+        (4, "100000003", "3.9.4", ["observer-abandons-sync"]),
+        (4, "100000003", "3.9.3", []),
+        (4, "100000001", "3.9.4", []),
+        (1, "100000003", "3.9.4", []),
+    ],
+)
+def test_gap_is_a_sign_only_if_an_observer_skips_a_reconfig(sid, version, release, expected, tmp_path):
+    members = "".join(f"server.{n}=zk{n}:2888:3888{':observer' if n == 4 else ''}\n" for n in range(1, 5))
+    (tmp_path / "zoo.cfg.dynamic.100000000").write_text(members + "server.5=zk5:2888:3888\n")
+    (tmp_path / f"zoo.cfg.dynamic.{version}").write_text(members)
+    (tmp_path / "zoo.cfg").write_text(f"reconfigEnabled=true\ndynamicConfigFile=zoo.cfg.dynamic.{version}\n")
+    (tmp_path / "myid").write_text(str(sid))
+    gap = "DIFF sync got proposal 0x100000004, last queued 0x100000002, expected 0x100000003"
+    trace = format_trace(f"java.lang.Exception: {gap}", f"{QUORUM}.Learner.enforceContinuousProposal")
+    text = format_records([("Observer", "Exception when observing the leader", trace)])
+    (tmp_path / "zookeeper.log").write_text(re.sub(r"myid([:=])\d", rf"myid\g<1>{sid}", text))
+    outcome = validate(tmp_path, release=release)
+    assert [bug for sign in outcome.bug_signs for bug in sign.bugs] == expected
+
+
 def test_wrong_myid_is_no_sign_of_a_bug(tmp_path):
     text = format_records([(*START, "java.lang.RuntimeException: My id 4 not in the peer list")])
     assert diagnose(tmp_path, text).bug_signs == ()
