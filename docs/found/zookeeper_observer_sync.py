@@ -10,7 +10,7 @@ import sys
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zookeeper_runner import Outcome, Verdict, run_script
+from zookeeper_runner import Outcome, Scenario, Verdict, run_script
 from zookeeper_servers import UndecidedError
 
 if TYPE_CHECKING:
@@ -122,7 +122,7 @@ def judge(attempts: int, gaps: int) -> Verdict:
     raise UndecidedError(f"the observer needed {attempts} attempts, but reported no gap")
 
 
-SCENARIOS = {
+SCENARIOS: dict[str, Scenario] = {
     "snap": run_snap,
     "diff": partial(run_diff, postpones_reconfig=False),
     "control": partial(run_diff, postpones_reconfig=True),
