@@ -42,6 +42,8 @@ class Features:
     checks_whole_history: bool = False
     # With `takes_joiners_round`, an observer does not count a vote for a non-voter as equal to its own null vote.
     ignored_votes_match_none: bool = False
+    # An ACK that does not count for a proposal, such as a removed voter's, still commits it if it has its quorums.
+    commits_on_uncounted_ack: bool = False
 
 
 @dataclass(frozen=True)
@@ -85,7 +87,7 @@ REVISIONS = {
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
     6: Revision(
-        features=("checks_whole_history", "ignored_votes_match_none"),
+        features=("checks_whole_history", "ignored_votes_match_none", "commits_on_uncounted_ack"),
         former_switches={"discovers_with_both_quorums": False},
     ),
 }

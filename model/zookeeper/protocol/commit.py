@@ -40,9 +40,12 @@ def process_ack(me: Server, sid: int, zxid: Zxid, out: Outbox) -> None:
     ack_consistent.check(
         proposal is not None, lambda: f"server {sid} acknowledges {zxid}, which is not outstanding"
     )
-    if proposal is None or not counts_for_proposal(me, sid, proposal):
+    if proposal is None:
         return
-    proposal = proposal.with_acks(proposal.acks | {sid})
+    if counts_for_proposal(me, sid, proposal):
+        proposal = proposal.with_acks(proposal.acks | {sid})
+    elif not me.scope.features.commits_on_uncounted_ack:
+        return
     must_wait = zxid != first and me.scope.switches.commit_order is CommitOrder.IN_ORDER
     if must_wait or not has_all_quorums(me, proposal):
         me.outstanding.replace(proposal)
