@@ -20,11 +20,13 @@ class DivergenceKind(Enum):
     LAST_SEEN_CONFIGURATION = auto()
     ROLE = auto()
     LAST_PROCESSED_ZXID = auto()
+    COMMITTED_LOG = auto()
     OUTSTANDING_PROPOSALS = auto()
     ALLOWED_TO_COMMIT = auto()
     QUEUED_PACKETS = auto()  # the last packets of a leader's send queue are missing
     WRONG_PACKETS = auto()  # the queue has an extra packet, or one with another type or zxid
     VOTE = auto()
+    NOT_IDLE = auto()  # after the last step, a thread has work that the model lacks
 
     # A server did not execute a step in time.
     BREAKPOINT_NOT_REACHED = auto()

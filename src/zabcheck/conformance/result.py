@@ -57,6 +57,8 @@ class ServerReplayResult:
     # The classified form of ``difference``. Only the Apache ZooKeeper harness sets it.
     divergence: Divergence | None = None
     expansion: Expansion | None = None
+    # Number of further steps that agreed while the servers ran until they were idle.
+    idle_steps: int = 0
 
     @property
     def agrees(self) -> bool:

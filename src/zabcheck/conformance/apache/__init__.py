@@ -15,6 +15,7 @@ is a thread suspended at a breakpoint. Proxies between the servers cut and reset
 `steps`             maps each model transition to debugger actions
 `election_steps`    the same for vote-by-vote elections
 `state_comparison`  compares a server's memory and disk with the model
+`idle`              defines the work that ends a replay, and finds work that is left
 `replay`            replays one run
 `random_runs`       generates runs
 `shrink`            minimizes a diverging run

@@ -316,6 +316,11 @@ class JdwpClient:
         values.read("B")
         return [values.read_tagged_value() for _ in range(values.read("i"))]
 
+    def read_deque(self, deque: int) -> list[int]:
+        """Return the object ids in an ``ArrayDeque``, from its head."""
+        slots, head = self.read_array(self.read_field(deque, "elements")), self.read_field(deque, "head")
+        return [element for element in slots[head:] + slots[:head] if element]
+
     def read_string(self, object_id: int) -> str:
         """Return the contents of a ``java.lang.String``."""
         return self._request(JdwpCommand.STRING_VALUE, struct.pack(">Q", object_id)).read_string()
@@ -360,7 +365,7 @@ class JdwpClient:
         raise DebuggerError(f"the Java object has no method {method}()")
 
     def write_field(self, object_id: int, name: str, value: int) -> None:
-        """Set a primitive field of an object, or a static field of its class."""
+        """Set a field of an object, or a static field of its class, to a primitive value or an object id."""
         for class_id in self._walk_class_hierarchy(object_id):
             for field_id, field_name, member_signature, modifiers in self._list_members(
                 class_id, JdwpCommand.FIELDS
@@ -371,10 +376,8 @@ class JdwpClient:
                         if modifiers & STATIC
                         else (JdwpCommand.SET_OBJECT_VALUES, object_id)
                     )
-                    data = struct.pack(
-                        f">QiQ{PRIMITIVE_FORMATS[member_signature]}", target, 1, field_id, value
-                    )
-                    self._request(command, data)
+                    value_format = PRIMITIVE_FORMATS.get(member_signature, "Q")
+                    self._request(command, struct.pack(f">QiQ{value_format}", target, 1, field_id, value))
                     return
         raise DebuggerError(f"the Java object has no field '{name}'")
 

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
 from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.model.zookeeper.state.messages import End
 
@@ -36,6 +37,18 @@ class ModelRun:
         """Return the prefix with the first ``length`` steps."""
         return ModelRun(self.evaluator, self.path[:length], self.states[: length + 1])
 
+    def run_until_idle(self) -> ModelRun:
+        """Return the run, followed by steps of `IDLE_TRANSITIONS` until none is enabled."""
+        transitions = self.evaluator.selection.transitions
+        instances = [
+            instance for name in IDLE_TRANSITIONS for instance in transitions if instance.name == name
+        ]
+        path, states = list(self.path), list(self.states)
+        while chosen := next(_list_replayable_steps(self.evaluator, states[-1], instances), None):
+            path.append(chosen[0])
+            states.append(chosen[1])
+        return ModelRun(self.evaluator, tuple(path), tuple(states))
+
     def remove_steps(self, start: int, end: int) -> ModelRun:
         """Return the run without ``path[start:end]`` and without the later steps that are then disabled."""
         path, states = list(self.path[:start]), list(self.states[: start + 1])
@@ -54,7 +67,7 @@ def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
     At each step the transition instances race with exponentially distributed delays, and the first enabled one wins.
     """
     states, path = [random.choice(evaluator.initial)], list[PathStep]()
-    # In one step, a real leader syncs all learners from its on-disk log or none. A run keeps one of the two choices.
+    # A run keeps one of the two ways to sync a learner that is behind committedLog: the on-disk log, or SNAP.
     excluded_choice = random.choice((0, 1))
     delays_faults = random.random() < DELAYED_FAULTS_PROBABILITY
     rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]
@@ -87,7 +100,8 @@ def _list_replayable_steps(
             evaluator.load_proxy(state), instance
         ):
             for choices, after in evaluator.successors(state, instance):
-                yield PathStep(instance, choices), after
+                if len(set(choices)) <= 1:  # a real leader syncs all learners from its on-disk log or none
+                    yield PathStep(instance, choices), after
 
 
 def _is_reliably_replayable(state: Any, instance: Instance) -> bool:

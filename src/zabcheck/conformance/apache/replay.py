@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.conformance.apache.client import CLIENT_ERRORS
 from zabcheck.conformance.apache.ensemble import DebuggedEnsemble
+from zabcheck.conformance.apache.idle import list_unfinished_work
 from zabcheck.conformance.apache.jdwp import JvmExitedError
+from zabcheck.conformance.apache.random_runs import ModelRun
 from zabcheck.conformance.apache.server import StepFailedError
 from zabcheck.conformance.apache.state_comparison import compare_server
 from zabcheck.conformance.apache.steps import StepExecutor
@@ -36,6 +38,8 @@ if TYPE_CHECKING:
 
 # Seconds for the servers to reach the model's state after a step.
 CONVERGENCE_TIMEOUT = 10.0
+# Seconds for a thread that still has work after the last step to reach its breakpoint.
+IDLE_PERIOD = 0.5
 
 
 def replay_counterexample(
@@ -63,8 +67,8 @@ def replay_on_apache(
     """Execute ``path`` on servers started from ``jars``, and stop at the first divergence from ``states``.
 
     A coarse run is first expanded, into one that still shows the violation or goal of ``trace``. Server data goes to
-    ``folder``. With ``verify_writes``, clients get their replies, and a conforming run is followed by a check of which
-    writes survive once the servers run freely.
+    ``folder``. After ``path``, the model and the servers run until they are idle, and are still compared. With
+    ``verify_writes``, clients get their replies, and the servers instead run freely to show which writes survive.
 
     Raises:
         UsageError: The run cannot be expanded. No server has been started.
@@ -72,7 +76,12 @@ def replay_on_apache(
     """
     fine = expand_run(evaluator, path, states, trace, adds_replies=verify_writes)
     evaluator, scope = fine.evaluator, fine.evaluator.scope
-    run = prepend_startup(evaluator, fine.path, fine.states)
+    whole = ModelRun(evaluator, fine.path, fine.states)
+    if not verify_writes:
+        whole = whole.run_until_idle()
+    idle_names = (f"after the last step, {step.instance}" for step in whole.path[len(fine.path) :])
+    step_names = (*fine.step_names, *idle_names)
+    run = prepend_startup(evaluator, whole.path, whole.states)
     path, states = run.path, run.states
     write_initial_disks(scope, folder, run.disks)
     ensemble = DebuggedEnsemble(scope, folder, jars)
@@ -102,6 +111,8 @@ def replay_on_apache(
                 executor.execute_step(index, before)
                 executor.apply_role_changes(evaluator.load_proxy(states[index + 1]))
                 divergence = _await_agreement(evaluator, ensemble, states[index + 1])
+                if index == len(path) - 1 and not (verify_writes or divergence):
+                    divergence = _confirm_idle(evaluator, ensemble, states[-1])
             except StepFailedError as error:
                 divergence = error.divergence
             except JvmExitedError as error:
@@ -111,7 +122,7 @@ def replay_on_apache(
             if divergence := ensemble.debugger_failure or divergence:
                 ensemble.require_healthy_host()
                 number = index - run.startup_steps
-                step = fine.step_names[number] if number >= 0 else run.name_step(index)
+                step = step_names[number] if number >= 0 else run.name_step(index)
                 message = f"{step}: {divergence.message}{_suggest_release(scope, detect_release(jars))}"
                 divergence = replace(divergence, message=message)
             else:
@@ -123,13 +134,15 @@ def replay_on_apache(
             )
     finally:
         ensemble.close()
+    steps = run.count_trace_steps(steps)
     return ServerReplayResult(
-        run.count_trace_steps(steps),
+        min(steps, len(fine.path)),
         divergence.message if divergence else "",
         clients=tuple(clients),
         executed_by=f"Apache ZooKeeper {detect_release(jars)}",
         divergence=divergence,
         expansion=fine.expansion,
+        idle_steps=max(0, steps - len(fine.path)),
     )
 
 
@@ -174,6 +187,13 @@ def _await_agreement(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: St
         if not mismatch or time.monotonic() > deadline:
             return mismatch
         time.sleep(0.02)
+
+
+def _confirm_idle(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State) -> Divergence | None:
+    """Return a divergence if the servers have work left in the idle ``state``, or have since departed from it."""
+    time.sleep(IDLE_PERIOD)
+    unfinished = list_unfinished_work(evaluator.load_proxy(state), ensemble.servers)
+    return next(unfinished, None) or _await_agreement(evaluator, ensemble, state)
 
 
 def compare_servers(expected: ModelState, ensemble: DebuggedEnsemble) -> Iterator[Divergence]:

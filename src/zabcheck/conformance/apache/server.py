@@ -67,6 +67,8 @@ class DebuggedServer:
         self.adoptable_version = ZERO_ZXID
         # The id of the ``QuorumPeer`` thread.
         self.main_thread = 0
+        # The object id of ``QuorumPeer.syncMode`` before the server last connected to a leader.
+        self._earlier_sync_mode = 0
         self.breakpoints = {
             "election": Breakpoint("quorum.FastLeaderElection", "lookForLeader", "QuorumPeer"),
             "connect": Breakpoint("quorum.Learner", "connectToLeader", "QuorumPeer"),
@@ -187,6 +189,20 @@ class DebuggedServer:
         hit = self.await_hit("election")
         for votes in ("manager.lastMessageSent", "recvqueue"):
             self.vm.invoke(hit.thread, self.vm.read_field(self.peer, f"electionAlg.{votes}"), "clear")
+
+    def connect_to_leader(self) -> None:
+        """Resume a learner at ``connectToLeader``."""
+        self._earlier_sync_mode = self.vm.read_field(self.peer, "syncMode.value")
+        self.resume_at("connect")
+
+    def lose_snap(self, hit: BreakpointHit) -> None:
+        """Resume a learner at ``deserializeSnapshot`` as if no part of the SNAP had arrived.
+
+        It has already read the header and set ``syncMode``, which would make it reload its tree. In the model, that
+        outcome is the delivery of the SNAP, followed by the end of the connection.
+        """
+        self.vm.write_field(self.vm.read_field(self.peer, "syncMode"), "value", self._earlier_sync_mode)
+        self.vm.skip_method(hit)
 
     def write_orphaned_record(self, *, is_last: bool) -> None:
         """Make an orphaned log thread write one record.

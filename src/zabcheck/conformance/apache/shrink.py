@@ -37,8 +37,12 @@ class DivergingRun(NamedTuple):
 
 
 def truncate_at_divergence(run: ModelRun, result: ServerReplayResult) -> DivergingRun | None:
-    """Return ``run`` up to and including the step at which its replay diverged, or None if the replay conformed."""
-    return DivergingRun(run.truncate(result.steps + 1), result.divergence) if result.divergence else None
+    """Return the steps of the replay of ``run``, up to the one that diverged, or None if the replay conformed."""
+    if result.divergence is None:
+        return None
+    return DivergingRun(
+        run.run_until_idle().truncate(result.steps + result.idle_steps + 1), result.divergence
+    )
 
 
 def shrink(
@@ -62,7 +66,7 @@ def shrink(
                 return
             replays += 1
             smaller = replay(candidate)
-            if smaller and smaller.key == diverging.key:
+            if smaller and smaller.key == diverging.key and len(smaller.run.path) < len(diverging.run.path):
                 diverging, start = smaller, start - size
                 yield diverging, False
         size //= 2

@@ -45,6 +45,7 @@ LABELS = {
     DivergenceKind.LAST_SEEN_CONFIGURATION: "the last-seen configuration on disk",
     DivergenceKind.ROLE: "the role",
     DivergenceKind.LAST_PROCESSED_ZXID: "lastProcessedZxid",
+    DivergenceKind.COMMITTED_LOG: "committedLog",
     DivergenceKind.OUTSTANDING_PROPOSALS: "outstandingProposals",
     DivergenceKind.ALLOWED_TO_COMMIT: "allowedToCommit",
     DivergenceKind.QUEUED_PACKETS: "the number of packets queued for server {learner}",
@@ -105,7 +106,7 @@ def _observe_disk(me: Server, files: Files, folder: Path) -> Iterator[_Compariso
 def _observe_memory(
     state: State, sid: int, files: Files, server: DebuggedServer | None
 ) -> Iterator[_Comparison]:
-    """Pair the role, last zxid and leader state in a server's JVM with those in the model.
+    """Pair the role, last zxid, committedLog and leader state in a server's JVM with those in the model.
 
     A real learner notices a closed leader connection at once, while the model takes a separate step for that. Its
     memory is not compared in between.
@@ -121,6 +122,8 @@ def _observe_memory(
     if server.vm.read_field(server.peer, "zkDb.initialized"):
         last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
         yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, unpack_zxid(last))
+        cached = ", ".join(str(txn.zxid) for txn in me.committed_log.value)
+        yield _Comparison(DivergenceKind.COMMITTED_LOG, cached, read_committed_log(server))
     elif me.role is Role.LOOKING:  # the server reloads its database before it votes
         yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, files.restore().zxid)
     if not me.is_leading:
@@ -173,6 +176,13 @@ def read_outstanding(server: DebuggedServer) -> str:
     return ", ".join(
         f"{proposed} ({', '.join(map(str, acks))})" for proposed, acks in sorted(acks_by_zxid.items())
     )
+
+
+def read_committed_log(server: DebuggedServer) -> str:
+    """Read the zxids in ``ZKDatabase.committedLog`` from the JVM, oldest first."""
+    vm = server.vm
+    proposals = vm.read_deque(vm.read_field(server.peer, "zkDb.committedLog"))
+    return ", ".join(str(unpack_zxid(vm.read_field(proposal, "request.zxid"))) for proposal in proposals)
 
 
 def read_files(folder: Path) -> Files:

@@ -159,7 +159,7 @@ class StepExecutor(ElectionSteps):
             if server.elected_leader == leader:
                 return
             wrong_leader = server.elected_leader
-            server.resume_at("connect")  # to the wrong leader, named by stale votes
+            server.connect_to_leader()  # to the wrong leader, named by stale votes
             self._leave_role(server, wrong_leader)
         raise StepFailedError(
             Divergence(DivergenceKind.LEADER_NOT_FOUND, f"server {learner} did not discover leader {leader}")
@@ -172,7 +172,7 @@ class StepExecutor(ElectionSteps):
 
     def connect(self, learner: int, leader: int) -> None:
         """Connect one learner and wait for its handler. Connecting one at a time identifies the new handler."""
-        self._servers[learner].resume_at("connect")
+        self._servers[learner].connect_to_leader()
         leader_server = self._servers[leader]
         leader_server.wait_until(
             lambda: leader_server.register_handler(learner),
@@ -241,6 +241,9 @@ class StepExecutor(ElectionSteps):
         target = SYNC_BREAKPOINTS.get(me.steps[0])
         if me.steps[0] in LOGGING_SYNC_STEPS:
             self._advance_sync(server, "epoch")
+        elif me.steps[0] is Sync.LOG_REST:
+            for _ in me.to_acknowledge:
+                server.resume_at("acknowledge")
         elif target and not (target == "save" and me.sync_mode is SyncMode.DIFF):
             self._advance_sync(server, target)
             server.resume_at(target)
@@ -387,7 +390,7 @@ class StepExecutor(ElectionSteps):
         if not is_cut:
             self._ensemble.cut(learner, leader)
         if server.find_hit("connect"):
-            server.resume_at("connect")
+            server.connect_to_leader()
         self._leave_role(server, leader)
         if not is_cut:
             self._ensemble.heal(learner, leader)
@@ -446,7 +449,7 @@ class StepExecutor(ElectionSteps):
             if leader is not None and not server.find_hit("leave"):
                 self._ensemble.reset(server.sid, leader)
             if hit := server.find_hit("restore"):
-                server.vm.skip_method(hit)  # the snapshot was lost with the connection
+                server.lose_snap(hit)
             for name in ("leave",) if survives else ("leave", "log"):
                 if hit := server.find_hit(name):
                     server.vm.resume(hit)
