@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
+from zabcheck.conformance.result import COMPARED, DICTATED
 from zabcheck.reports import json_keys
 from zabcheck.reports.json import serialize_trace
 from zabcheck.reports.json_keys import serialize
@@ -35,16 +36,29 @@ def summarize_conformance(result: ConformanceResult) -> Summary:
     else:
         verdict, headline = (
             "conforms",
-            f"{result.by} matched the model in memory and on disk after every step",
+            f"{result.by} matched the model in {format_count(result.runs, 'trace')}",
         )
     return Summary(
         verdict,
         headline,
         details=tuple(Field("Divergence", divergence.said) for divergence in result.differences),
         caveats=tuple(_list_caveats(result)),
-        statistics=Field(
-            "Replayed", f"{format_count(result.runs, 'trace')}, {format_count(result.steps, 'step')}"
-        ),
+        statistics=Field("Replayed", _describe_replayed(result)),
+    )
+
+
+def _describe_replayed(result: ConformanceResult) -> str:
+    text = f"{format_count(result.runs, 'trace')}, {format_count(result.steps, 'step')}"
+    return (
+        f"{text}, and {result.idle_steps:,} more until the servers were idle" if result.idle_steps else text
+    )
+
+
+def describe_comparison() -> tuple[Field, Field]:
+    """Return what a replay on Apache ZooKeeper compares, and what it cannot confirm."""
+    return (
+        Field("Compared", f"after every step, {join_with_and(COMPARED)}"),
+        Field("Not covered", f"{join_with_and(DICTATED)} (dictated by the harness)"),
     )
 
 
@@ -58,6 +72,11 @@ def _list_caveats(result: ConformanceResult) -> Iterator[Field]:
         yield Field("Warning", f"a trace could not be replayed on this machine ({reason})")
     if any(not divergence.is_shortest for divergence in result.differences):
         yield Field("Note", "shrinking stopped early, so a shorter trace may show the same divergence")
+    if result.redrawn:
+        reasons = "; ".join(dict.fromkeys(result.redrawn))
+        traces = format_count(len(result.redrawn), "trace")
+        yield Field("Drawn again", f"{traces} that entered a known deviation ({reasons})")
+    yield from describe_comparison()
     if unused := [name for name, times in result.taken.items() if not times]:
         is_short = len(unused) <= MAX_LISTED_TRANSITIONS
         names = join_with_and(unused) if is_short else format_count(len(unused), "transition")
@@ -98,6 +117,8 @@ def serialize_conformance(result: ConformanceResult) -> dict[str, Any]:
         "counterexample": None,
         **serialize(result, json_keys.CONFORMANCE_RESULT),
         "taken": dict(result.taken),
+        "compared": COMPARED,
+        "dictated": DICTATED,
         "differences": [
             serialize(divergence, json_keys.DIVERGENCE) | {"trace": serialize_trace(divergence.trace)}
             for divergence in result.differences

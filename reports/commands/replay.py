@@ -9,8 +9,10 @@ from typing import TYPE_CHECKING, Any, Literal
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.conformance.result import COMPARED, DICTATED
 from zabcheck.reports import json_keys
 from zabcheck.reports.commands.check_summary import describe_known_bugs, describe_violation, summarize_check
+from zabcheck.reports.commands.conform import describe_comparison
 from zabcheck.reports.json import serialize_check_result, serialize_trace
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
@@ -106,6 +108,8 @@ def _list_caveats(
         steps = format_count(on_servers.steps, "step")
         yield Field("Servers", f"{on_servers.executed_by} replayed {steps} and matched the model")
         yield from (Field("Outcome", line) for line in on_servers.clients)
+        if on_servers.is_apache:
+            yield from describe_comparison()
         if not replay.trace:
             # Buggy servers also match the steps before the one that a fix changes.
             yield Field(
@@ -262,6 +266,8 @@ def serialize_replay(
             "failed": sorted(on_servers.failed_assertions),
             "disk": [serialize(row, json_keys.DISK_COMPARISON) for row in on_servers.disk_comparisons],
             "clients": on_servers.clients,
+            "compared": COMPARED if on_servers.is_apache else None,
+            "dictated": DICTATED if on_servers.is_apache else None,
             "data": data_directory,
             "expansion": on_servers.expansion and serialize(on_servers.expansion, json_keys.EXPANSION),
         },

@@ -15,6 +15,26 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import Trace
     from zabcheck.conformance.divergence import Divergence
 
+# What a replay on Apache ZooKeeper compares with the model (`apache.state_comparison`, `apache.election_steps`).
+COMPARED = (
+    "roles",
+    "candidates' votes in vote-by-vote elections",
+    "epochs",
+    "transaction logs",
+    "newest snapshots",
+    "configurations",
+    "lastProcessedZxid",
+    "committedLog",
+    "a leader's outstanding proposals and queued packets",
+)
+# Decisions that the harness makes for the servers (`apache.steps`), so that agreement does not confirm them.
+DICTATED = (
+    "when a leader loses its quorum",
+    "when a connection times out",
+    "which votes arrive in a one-step election",
+    "whether a leader's log is small enough to send",
+)
+
 
 @dataclass(frozen=True)
 class DiskComparison:
@@ -59,6 +79,8 @@ class ServerReplayResult:
     expansion: Expansion | None = None
     # Number of further steps that agreed while the servers ran until they were idle.
     idle_steps: int = 0
+    # Whether `COMPARED` and `DICTATED` apply.
+    is_apache: bool = False
 
     @property
     def agrees(self) -> bool:
@@ -102,3 +124,7 @@ class ConformanceResult:
     # The host error of each run that could not be replayed, and so counts neither as conforming nor as diverging.
     failed: tuple[str, ...] = ()
     is_interrupted: bool = False
+    # Number of steps after the ends of the runs, until the servers were idle.
+    idle_steps: int = 0
+    # For each run that was drawn again: the known deviation that it entered.
+    redrawn: tuple[str, ...] = ()

@@ -9,7 +9,6 @@ import time
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
-from random import Random
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.api import prepare_query
@@ -22,6 +21,7 @@ from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_sta
 from zabcheck.cli.options import require_kazoo
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
+from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import detect_release, find_installed_jar_dir
 from zabcheck.model import shipped
 from zabcheck.reports.commands.conform import print_conformance, serialize_conformance, summarize_conformance
@@ -29,46 +29,23 @@ from zabcheck.reports.text.humanize import format_count, format_duration
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.conformance.apache.campaign import ConformanceCampaign
     from zabcheck.conformance.apache.random_runs import ModelRun
+    from zabcheck.conformance.apache.random_source import RandomRunSource
     from zabcheck.conformance.result import ConformanceResult
 
 DESCRIPTION = """\
-Test Apache ZooKeeper against random traces of the model zookeeper. Local servers replay each trace
-under a debugger, and their memory and disks are compared with the model after every step.
+Test Apache ZooKeeper against random traces of the model zookeeper. Each trace draws its own bounds,
+and is drawn again if it enters a known deviation of the model. Local servers replay it under a
+debugger and then run until they are idle. Their state is compared with the model after every step.
 A divergence points to an error in the model or the test harness, or to a bug that the model lacks.
 Each divergence is confirmed by a second replay, and its trace is then shrunk."""
 
 EPILOG = """\
 Exit codes: 0 the servers matched the model in every trace, 1 they diverged, 2 usage or input error,
             3 inconclusive (interrupted, a host failure, or a divergence that did not recur)"""
-# Bounds of every run; the others keep their defaults.
-BASE_BOUNDS = {
-    "storage": "fine",
-    "crashes": 2,
-    "transactions": 2,
-    "epochs": 5,
-    "partitions": 1,
-    "timeouts": 1,
-    "write_failures": 1,
-}
-# Overrides of BASE_BOUNDS, used in rotation by seed.
-FAULT_BOUNDS: tuple[Mapping[str, int | str], ...] = (
-    {"write_failures": 2},
-    {"election": "fine", "rounds": 6, "resets": 1},
-    {"partitions": 2, "timeouts": 2},
-    {"observers": 1, "write_failures": 1},
-)
-# Used instead of FAULT_BOUNDS with ``--reconfigurations``.
-RECONFIG_BOUNDS: tuple[Mapping[str, int | str], ...] = (
-    {"change": "any"},
-    {"change": "replace"},
-    {"change": "role", "observers": 1},
-    {"change": "remove"},
-    {"change": "add", "change_by": "restart"},
-)
 # Number of progress lines printed when standard error is not a terminal.
 PROGRESS_LOG_LINES = 10
 
@@ -93,9 +70,8 @@ def build_parser() -> CommandParser:
     add_option(
         parser,
         "--reconfigurations N",
-        "maximum membership changes per trace (default 0)",
+        "maximum membership changes per trace (default: drawn for each trace)",
         type=IntegerParser(0),
-        default=0,
     )
     add_option(parser, "--keep-going", "continue after a divergence, and report one of each kind")
     add_json_option(parser)
@@ -107,27 +83,30 @@ def run(arguments: Sequence[str]) -> int:
     """Generate random runs of the model, replay them on Apache ZooKeeper, and return the exit status."""
     args = build_parser().parse(arguments)
     with require_kazoo():
-        from zabcheck.conformance.apache.random_runs import generate_run
+        from zabcheck.conformance.apache.random_source import RandomRunSource
     release = args.release or detect_release(find_jars(args))
+    make_evaluator({"release": release}, lambda: None)  # reject an unknown release before any server starts
+    source = RandomRunSource(args.steps, _choose_reconfigurations(args))
 
     def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
-        evaluators = [make_evaluator(scope, poll) for scope in list_scopes(release, args.reconfigurations)]
         for seed in range(args.seed, args.seed + args.walks):
-            yield seed, generate_run(evaluators[seed % len(evaluators)], Random(seed), args.steps)
+            yield seed, source.draw(seed, lambda bounds: make_evaluator(bounds | {"release": release}, poll))
 
-    selections = (
-        make_evaluator(scope, lambda: None).selection for scope in list_scopes(release, args.reconfigurations)
-    )
-    transitions = dict.fromkeys(
-        instance.name for selection in selections for instance in selection.transitions
-    )
-    return run_campaign(args, generate_runs, args.walks, transitions=transitions)
+    return run_campaign(args, generate_runs, args.walks, source)
 
 
-def list_scopes(release: str, reconfigurations: int) -> list[dict[str, Any]]:
-    """Return the scopes that successive random runs rotate through."""
-    common = BASE_BOUNDS | {"release": release, "reconfigurations": reconfigurations}
-    return [{**common, **overrides} for overrides in (RECONFIG_BOUNDS if reconfigurations else FAULT_BOUNDS)]
+def _choose_reconfigurations(args: argparse.Namespace) -> int | None:
+    """Return the bound on membership changes, or None if each run may draw its own."""
+    from zabcheck.conformance.apache.host_aliases import require_proxy_host
+
+    if args.reconfigurations is not None:
+        return int(args.reconfigurations)
+    try:
+        require_proxy_host()
+    except ServerError as error:
+        print_stderr(f"zabcheck: note: the traces have no membership changes, because {error.message}")
+        return 0
+    return None
 
 
 def find_jars(args: argparse.Namespace) -> Path:
@@ -147,9 +126,7 @@ def run_campaign(
     args: argparse.Namespace,
     generate_runs: Callable[[Callable[[], None]], Iterable[tuple[int, ModelRun]]],
     run_count: int,
-    *,
-    transitions: Collection[str] = (),
-    is_replay: bool = False,
+    source: RandomRunSource | None = None,
 ) -> int:
     """Replay runs on Apache ZooKeeper, report the divergences, and return the exit status.
 
@@ -157,14 +134,13 @@ def run_campaign(
         args: the parsed command line.
         generate_runs: yields (seed, run) pairs. It must call its argument often, so that Ctrl-C takes effect.
         run_count: the number of runs that will be generated.
-        transitions: the transitions whose coverage is reported.
-        is_replay: the runs are stored divergences, so replay all of them and do not shrink them.
+        source: what draws the runs. Without it they are stored runs, which are all replayed and never shrunk.
     """
     with require_kazoo():
         from zabcheck.conformance.apache.campaign import ConformanceCampaign
         from zabcheck.conformance.apache.cds_archive import ensure_archive
 
-    writer = ReportWriter(args)
+    writer, is_replay = ReportWriter(args), source is None
     campaign = ConformanceCampaign(
         _create_temp_dir,
         find_jars(args),
@@ -180,7 +156,7 @@ def run_campaign(
             generate_runs(lambda: listener(None)), keep_going=keep_going, shrinks=not is_replay
         )
     redraw_status_line("")
-    result = campaign.build_result(run_count, transitions)
+    result = campaign.build_result(run_count, source)
     if result.failed and not result.runs:
         raise UsageError(f"cannot run Apache ZooKeeper on this machine: {result.failed[0]}")
     summary = replace(

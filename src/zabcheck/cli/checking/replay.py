@@ -230,7 +230,7 @@ def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.
                 )
             yield divergence.seed, ModelRun(run_evaluator, tuple(path), tuple(states))
 
-    return run_campaign(args, generate_runs, len(divergences), is_replay=True)
+    return run_campaign(args, generate_runs, len(divergences))
 
 
 def _suggest_commands(args: argparse.Namespace, *, has_recording: bool) -> Iterator[tuple[str, str]]:

@@ -18,6 +18,8 @@ is a thread suspended at a breakpoint. Proxies between the servers cut and reset
 `idle`              defines the work that ends a replay, and finds work that is left
 `replay`            replays one run
 `random_runs`       generates runs
+`random_source`     draws the bounds of each run, and discards runs that enter a known deviation
+`deviations`        finds the known deviations in a run
 `shrink`            minimizes a diverging run
 `campaign`          replays many runs and collects the divergences
 ==================  =======================================================================

@@ -21,7 +21,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from zabcheck.conformance.apache.random_runs import ModelRun
+    from zabcheck.conformance.apache.random_source import RandomRunSource
     from zabcheck.conformance.apache.shrink import DivergenceKey, DivergingRun
+    from zabcheck.conformance.result import ServerReplayResult
     from zabcheck.model.zookeeper.scope import Scope
 
 # The campaign gives up after this many runs in a row fail because of the host.
@@ -44,7 +46,7 @@ class ConformanceCampaign:
         on_progress: Callable[[ConformanceCampaign, str], None],
     ) -> None:
         self._make_folder, self._jars, self._on_progress = make_folder, jars, on_progress
-        self.runs = self.steps = 0
+        self.runs = self.steps = self.idle_steps = 0
         self.transition_counts = Counter[str]()
         self.divergences: dict[DivergenceKey, ShrunkDivergence] = {}
         # Divergences that did not recur when the same steps were replayed.
@@ -77,10 +79,13 @@ class ConformanceCampaign:
 
     def _replay_and_shrink(self, seed: int, run: ModelRun, *, shrinks: bool) -> None:
         """Replay one run. Confirm a new kind of divergence with a second replay, then shrink and record it."""
-        diverging, steps = self._replay_with_retry(run)
+        result = self._replay_with_retry(run)
+        diverging = truncate_at_divergence(run, result)
         self.runs += 1
-        self.steps += steps
-        self.transition_counts.update(step.instance.name for step in run.path[:steps])
+        self.steps += result.steps
+        self.idle_steps += result.idle_steps
+        agreed = run.run_until_idle().path[: result.steps + result.idle_steps]
+        self.transition_counts.update(step.instance.name for step in agreed)
         if diverging is None or diverging.key in self.divergences:
             return
         if not shrinks:
@@ -107,15 +112,11 @@ class ConformanceCampaign:
             is_shortest,
         )
 
-    def _replay_with_retry(self, run: ModelRun, *, is_retry: bool = False) -> tuple[DivergingRun | None, int]:
-        """Replay ``run``, and return its diverging prefix, if any, and the number of steps that agreed.
-
-        Retries once after a host error, since another process may have taken a port.
-        """
+    def _replay_with_retry(self, run: ModelRun, *, is_retry: bool = False) -> ServerReplayResult:
+        """Replay ``run``. Retries once after a host error, since another process may have taken a port."""
         try:
             with self._make_folder() as folder:
-                result = replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
-            return truncate_at_divergence(run, result), result.steps
+                return replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
         except (ServerError, OSError) as error:
             if is_retry:
                 raise ServerError(str(error)) from error
@@ -124,12 +125,13 @@ class ConformanceCampaign:
     def _find_divergence(self, run: ModelRun) -> DivergingRun | None:
         """Replay ``run`` and return its diverging prefix; None if it conforms or the host fails."""
         try:
-            return self._replay_with_retry(run)[0]
+            return truncate_at_divergence(run, self._replay_with_retry(run))
         except ServerError:
             return None
 
-    def build_result(self, requested_runs: int, transitions: Iterable[str]) -> ConformanceResult:
-        """Summarize the campaign, with a coverage count for each of ``transitions`` that can be replayed."""
+    def build_result(self, requested_runs: int, source: RandomRunSource | None) -> ConformanceResult:
+        """Summarize the campaign. If ``source`` drew its runs, add the coverage of their scopes' transitions."""
+        transitions = source.transitions if source else {}
         return ConformanceResult(
             f"Apache ZooKeeper {detect_release(self._jars)}",
             requested_runs,
@@ -141,6 +143,8 @@ class ConformanceCampaign:
             tuple(self.flaky),
             tuple(self.errors),
             self.is_interrupted,
+            self.idle_steps,
+            tuple(source.redrawn if source else ()),
         )
 
 

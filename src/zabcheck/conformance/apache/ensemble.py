@@ -46,8 +46,10 @@ LEADER_TIMEOUT = 60.0
 TICK_TIME_MS = 600_000
 # Local sessions need no transaction, so the log contains only the model's writes.
 SETTINGS = ("localSessionsEnabled=true", "minSessionTimeout=4000", "maxSessionTimeout=3600000")
+# A single voter runs the quorum protocol only with this setting.
+NOT_STANDALONE = "standaloneEnabled=false"
 # Any client may reconfigure the ensemble, down to a single voter.
-RECONFIG_SETTINGS = ("standaloneEnabled=false", "skipACL=yes")
+RECONFIG_SETTINGS = (NOT_STANDALONE, "skipACL=yes")
 JVM_OPTIONS = (
     # Flush the log after every record.
     "-Dzookeeper.maxBatchSize=1",
@@ -121,13 +123,14 @@ class DebuggedEnsemble:
             require_proxy_host()
         self.scope, self.folder = scope, folder
         reconfig_settings = (*RECONFIG_SETTINGS, f"reconfigEnabled={str(scope.reconfig_enabled).lower()}")
+        static_settings = (NOT_STANDALONE,) if len(scope.voters) == 1 else ()
         layout = (AliasedLayout if scope.reconfigurations else EnsembleLayout)(
             folder,
             len(scope.voters),
             len(scope.sids) - len(scope.voters),
             client_port=free_ports(len(scope.sids))[0],
             tick=TICK_TIME_MS,
-            settings=SETTINGS + (reconfig_settings if scope.reconfigurations else ()),
+            settings=SETTINGS + (reconfig_settings if scope.reconfigurations else static_settings),
             capture=folder / "peer-traffic.pcap",
         )
         self.processes = DebuggableProcesses(layout, jars)

@@ -61,7 +61,9 @@ class ModelRun:
         return ModelRun(self.evaluator, tuple(path), tuple(states))
 
 
-def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
+def generate_run(
+    evaluator: Evaluator, random: Random, length: int, fault_probability: float = FAULT_PROBABILITY
+) -> ModelRun:
     """Generate a random run of at most ``length`` replayable steps.
 
     At each step the transition instances race with exponentially distributed delays, and the first enabled one wins.
@@ -73,7 +75,7 @@ def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
     rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]
     declared = evaluator.model.transitions
     while len(path) < length:
-        wants_fault = not delays_faults and random.random() < FAULT_PROBABILITY
+        wants_fault = not delays_faults and random.random() < fault_probability
         race = sorted(
             rates,
             key=lambda entry: (declared[entry[0].name].fault != wants_fault, random.expovariate(entry[1])),

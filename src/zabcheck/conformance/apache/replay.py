@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.conformance.apache.client import CLIENT_ERRORS
+from zabcheck.conformance.apache.deviations import find_deviation
 from zabcheck.conformance.apache.ensemble import DebuggedEnsemble
 from zabcheck.conformance.apache.idle import list_unfinished_work
 from zabcheck.conformance.apache.jdwp import JvmExitedError
@@ -123,8 +124,8 @@ def replay_on_apache(
                 ensemble.require_healthy_host()
                 number = index - run.startup_steps
                 step = step_names[number] if number >= 0 else run.name_step(index)
-                message = f"{step}: {divergence.message}{_suggest_release(scope, detect_release(jars))}"
-                divergence = replace(divergence, message=message)
+                cause = _suggest_cause(whole.truncate(max(0, number + 1)), detect_release(jars))
+                divergence = replace(divergence, message=f"{step}: {divergence.message}{cause}")
             else:
                 steps += 1
             evaluator.poll()
@@ -143,6 +144,7 @@ def replay_on_apache(
         divergence=divergence,
         expansion=fine.expansion,
         idle_steps=max(0, steps - len(fine.path)),
+        is_apache=True,
     )
 
 
@@ -172,11 +174,14 @@ def write_initial_disks(scope: Scope, folder: Path, disks: Mapping[int, Disk]) -
         shutil.rmtree(recording)
 
 
-def _suggest_release(scope: Scope, release: str) -> str:
-    """Return a suffix for a divergence if the model is not that of the servers' ``release``."""
-    if RELEASE_SWITCHES.get(release, scope.switches) == scope.switches:
-        return ""
-    return f" (the trace has another release or a variant; `--release {release}` models these servers)"
+def _suggest_cause(run: ModelRun, release: str) -> str:
+    """Return a suffix for a divergence at the end of ``run``, on servers of ``release``; empty if no cause is known."""
+    switches = run.evaluator.scope.switches
+    if RELEASE_SWITCHES.get(release, switches) != switches:
+        return f" (the trace has another release or a variant; `--release {release}` models these servers)"
+    if deviation := find_deviation(run):
+        return f" (the trace has entered a known deviation of the model: {deviation.description})"
+    return ""
 
 
 def _await_agreement(evaluator: Evaluator, ensemble: DebuggedEnsemble, state: State) -> Divergence | None:

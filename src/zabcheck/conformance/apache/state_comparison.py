@@ -179,10 +179,10 @@ def read_outstanding(server: DebuggedServer) -> str:
 
 
 def read_committed_log(server: DebuggedServer) -> str:
-    """Read the zxids in ``ZKDatabase.committedLog`` from the JVM, oldest first."""
+    """Read the zxids of the transactions in ``ZKDatabase.committedLog`` from the JVM, oldest first."""
     vm = server.vm
     proposals = vm.read_deque(vm.read_field(server.peer, "zkDb.committedLog"))
-    return ", ".join(str(unpack_zxid(vm.read_field(proposal, "request.zxid"))) for proposal in proposals)
+    return ", ".join(str(unpack_zxid(vm.read_field(proposal, "request.hdr.zxid"))) for proposal in proposals)
 
 
 def read_files(folder: Path) -> Files:

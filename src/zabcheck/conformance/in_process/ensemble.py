@@ -88,7 +88,8 @@ class InProcessEnsemble(State):
         self.ghosts.proposed.value = frozenset(_encode_log(self.ghosts.proposed.value))
         if scope.election == "fine":
             for sid in scope.sids:
-                self.act(sid, lambda _me, _out: None)
+                if sid not in scope.missing:
+                    self.act(sid, lambda _me, _out: None)
         self.finish_step()
 
     def _read_clock(self) -> float:
