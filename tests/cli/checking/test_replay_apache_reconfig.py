@@ -9,7 +9,7 @@ import pytest
 
 from tests.real.jars import require_build
 from zabcheck.checker.evaluation.evaluator import PathStep
-from zabcheck.cli.checking.conform import list_scopes, make_evaluator
+from zabcheck.cli.checking.conform import make_evaluator
 from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.implementation.local.apache import detect_release
 from zabcheck.model.transaction import Zxid
@@ -33,9 +33,8 @@ connect 2 1; leader_process_followerinfo 1 2; learner_process_leaderinfo 2 1; le
 
 def test_a_designated_leader_without_the_change_is_not_followed(tmp_path: Path) -> None:
     release = detect_release(jars := require_build())
-    model = make_evaluator(
-        list_scopes(release, 1)[0] | {"change": "replace", "transactions": 0}, lambda: None
-    )
+    bounds = {"storage": "fine", "timeouts": 1, "transactions": 0, "reconfigurations": 1, "change": "replace"}
+    model = make_evaluator(bounds | {"release": release}, lambda: None)
     by_name = {
         " ".join(map(str, (instance.name, *instance.arguments))): instance
         for instance in model.selection.transitions

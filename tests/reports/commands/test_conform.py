@@ -15,6 +15,7 @@ CONFORMING = ConformanceResult(
 )
 CASES = {
     "conforming": (CONFORMING, "conforms"),
+    "drawn again": (replace(CONFORMING, idle_steps=41, redrawn=("a learner refuses a gap",) * 2), "conforms"),
     "interrupted": (replace(CONFORMING, runs=1, is_interrupted=True), "incomplete"),
     "flaky": (replace(CONFORMING, unsteady=("seed 1: server 2 exited",)), "incomplete"),
     "host failure": (replace(CONFORMING, runs=2, failed=("no space left in /data",)), "incomplete"),
