@@ -92,5 +92,17 @@ def former_observer_leads(release):
     """Server 3 applies a write as an observer, is promoted, and then synchronizes a server that lacks the write."""
     script = start(release, servers=2, observers=2, reconfigurations=1, change="role")
     settle_after_each(script, "elect(2, (1, 2))", "join(3, 2)", "leader_process_request(2)")
-    settle_after_each(script, "leader_process_reconfig(2, role 3)", "crash(2)", "elect(3, (1, 3))", "join(4, 3)")
+    settle_after_each(
+        script, "leader_process_reconfig(2, role 3)", "crash(2)", "elect(3, (1, 3))", "join(4, 3)"
+    )
+    return finish(script)
+
+
+def close_before_deferred_acks(release):
+    """A follower's connection closes just after UPTODATE, while the commit of its DIFF is still buffered."""
+    script = start(release)
+    settle_after_each(script, "elect(3, (2, 3))", "leader_process_request(3)")
+    settle_after_each(script, "join(1, 3)", hold=["learner_process_uptodate"])
+    script.take("learner_process_uptodate(1, 3)", "leader_time_out(3, 1)")
+    script.drain()
     return finish(script)

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.conformance.apache.random_runs import ModelRun
+    from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import End, Packet
-    from zabcheck.model.zookeeper.state.server import Server
 
 # The transitions whose packet a finder reads.
 DELIVERIES = (
@@ -33,10 +33,13 @@ DELIVERIES = (
 class _ServerCopy:
     """The fields of a server that the finders read. The evaluator's proxy shows only one state at a time."""
 
-    def __init__(self, me: Server) -> None:
+    def __init__(self, state: State, sid: int) -> None:
+        me = state.servers[sid]
         self.scope, self.role, self.phase, self.sync_mode = me.scope, me.role, me.phase, me.sync_mode
         self.is_learner, self.connected = me.is_learner, me.connected
-        self.to_apply = len(me.to_apply.value)
+        self.to_apply, self.to_acknowledge = len(me.to_apply.value), me.to_acknowledge
+        self.has_buffered = not (me.not_logged.is_empty and me.packets_committed.is_empty)
+        self.is_cut_off = me.leader is not None and not state.links[me.leader][sid].is_open
         self.logged = tuple(txn.zxid for txn in me.disk.records)
         disk = me.disk.value
         loaded = disk.log, disk.zxid, disk.log.txns[disk.base :]
@@ -108,6 +111,14 @@ def _find_unnumbered_proposal(steps: Sequence[_ServerStep]) -> Iterator[int]:
             yield index
 
 
+def _find_failed_acknowledgement(steps: Sequence[_ServerStep]) -> Iterator[int]:
+    """Find deferred ACKs on a closed connection. Their exception drops the buffered proposals and commits."""
+    for index, (before, after, _) in enumerate(steps):
+        acknowledges = before.to_acknowledge and not after.to_acknowledge and after.phase is Phase.BROADCAST
+        if acknowledges and before.is_cut_off and before.has_buffered:
+            yield index
+
+
 def _find_trunc_without_log(steps: Sequence[_ServerStep]) -> Iterator[int]:
     for index, (before, _, packet) in enumerate(steps):
         if isinstance(packet, Trunc) and not before.logged:
@@ -119,6 +130,7 @@ FINDERS: dict[str, Callable[[Sequence[_ServerStep]], Iterator[int]]] = {
     "a learner reloads its tree because of an earlier SNAP": _find_stale_sync_mode,
     "a new log file replaces one of the same name": _find_replaced_log_file,
     "a former observer leads with wrong zxids in committedLog": _find_unnumbered_proposal,
+    "a follower notices a closed connection while it acknowledges": _find_failed_acknowledgement,
     "a learner without a log file receives TRUNC": _find_trunc_without_log,
 }
 
@@ -144,7 +156,7 @@ def find_deviation(run: ModelRun) -> Deviation | None:
 
 def _list_server_steps(run: ModelRun, sid: int) -> Iterator[_ServerStep]:
     load = run.evaluator.load_proxy
-    copies = [_ServerCopy(load(state).servers[sid]) for state in run.states]
+    copies = [_ServerCopy(load(state), sid) for state in run.states]
     for index, step in enumerate(run.path):
         name, arguments = step.instance.name, step.instance.arguments
         receives = name in DELIVERIES and arguments[0] == sid

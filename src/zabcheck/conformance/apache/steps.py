@@ -53,6 +53,8 @@ class StepExecutor(ElectionSteps):
         self._voting: set[int] = set()
         self._leaders: set[int] = set()
         self._connected: set[int] = set()
+        # The observer that receives INFORM in the current step, with its number of orphaned records before it.
+        self._informed: dict[int, int] = {}
 
     def execute_step(self, index: int, before: State) -> None:
         """Execute step ``index`` from the model state ``before``. Raises `StepFailedError` if the servers do not."""
@@ -69,6 +71,7 @@ class StepExecutor(ElectionSteps):
         self._voting = {sid for sid, me in before.servers.items() if me.proposal}
         self._leaders = {sid for sid, me in before.servers.items() if me.is_leading}
         self._connected = {sid for sid, me in before.servers.items() if me.connected}
+        self._informed = {}
         self._ensemble.writer.connect_to_leaders(
             [sid for sid, me in before.servers.items() if me.is_leading and me.phase is Phase.BROADCAST]
         )
@@ -83,6 +86,8 @@ class StepExecutor(ElectionSteps):
         for sid, me in after.servers.items():
             if me.role is Role.DOWN:
                 continue
+            if sid in self._informed and len(me.orphans) > self._informed[sid]:
+                self._servers[sid].await_hit("log", None, "queued")  # the INFORM that also ends the role
             if me.role is Role.LOOKING and not (
                 sid in self._voting or self._servers[sid].find_hit("election")
             ):
@@ -284,6 +289,7 @@ class StepExecutor(ElectionSteps):
     def observer_process_inform(self, learner: int, leader: int) -> None:
         """Deliver the leader's next INFORM packet to an observer."""
         self._deliver_packet(leader, learner, "INFORM")
+        self._informed = {learner: len(self._before.servers[learner].orphans)}
 
     def leader_process_ack(self, leader: int, learner: int) -> None:
         """Resume the leader's handler that holds the learner's next ACK."""
