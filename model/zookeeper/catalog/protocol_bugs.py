@@ -394,6 +394,23 @@ PROTOCOL_BUGS = (
         caught_by=("CommittedLogDurability", "CommittedLogCurrent"),
     ),
     Bug(
+        name="gap-after-trunc",
+        title="committedLog omits the commits after a TRUNC",
+        affects="3.4.10-3.4.14, 3.5.3-3.9.3",
+        harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        precondition="a leader that was truncated while clients wrote",
+        trigger="A follower that received writes after a TRUNC becomes leader, and omits them when it synchronizes "
+        "other servers.",
+        sentence="Transactions that a follower applies between TRUNC and NEWLEADER are not added to its committedLog. "
+        "The fix for ZOOKEEPER-4925 corrects this too.",
+        switches={"trunc_feeds_committed_log": False},
+        needs={"transactions": 2, "grain": "coarse", "discovery": "coarse"},
+        caught_by=("CommittedLogCurrent",),
+        source="Learner.syncWithLeader, ZooKeeperServer.processTxn",
+        reproduced_on=("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.9.2"),
+    ),
+    Bug(
         name="ZOOKEEPER-4882",
         title="a server rejoins after a failed log write",
         affects="since 3.4.0",

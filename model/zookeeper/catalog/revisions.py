@@ -88,7 +88,7 @@ REVISIONS = {
     ),
     6: Revision(
         features=("checks_whole_history", "ignored_votes_match_none", "commits_on_uncounted_ack"),
-        former_switches={"discovers_with_both_quorums": False},
+        former_switches={"discovers_with_both_quorums": False, "trunc_feeds_committed_log": True},
     ),
 }
 LATEST_REVISION = max(REVISIONS)

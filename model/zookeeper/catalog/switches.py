@@ -256,6 +256,11 @@ class Switches:
     # A new epoch must also be accepted by a quorum of a pending configuration. Releases ask only the committed one.
     discovers_with_both_quorums: bool = True
 
+    # Commits after SNAP or TRUNC
+
+    # Transactions applied between SNAP or TRUNC and NEWLEADER are added to the committedLog, as they are since 3.9.4.
+    trunc_feeds_committed_log: bool = True
+
 
 def format_switch_value(value: Any) -> str:
     """Format a switch value as it appears on the command line, such as ``yes`` or ``stopped-after``."""

@@ -227,7 +227,8 @@ def is_next_unlogged(me: Server, zxid: Zxid) -> bool:
 
 def apply_while_syncing(me: Server, txn: Txn) -> None:
     """Apply a committed transaction before the learner starts serving (``ZooKeeperServer.processTxn``)."""
-    if me.scope.switches.sync_feeds_committed_log:
+    switches = me.scope.switches
+    if switches.sync_feeds_committed_log and (switches.trunc_feeds_committed_log or writes_log(me)):
         apply_txn(me, txn)
     else:
         me.tree.append(txn)
