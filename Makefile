@@ -25,7 +25,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: verify check gate test test-code test-sweeps test-system test-all rewrite test-refinement test-servers test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: verify check gate test test-code test-sweeps test-system test-all rewrite test-refinement test-servers test-conformance test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/tests  ## the standard suite; with SCOPE, the model zab with those options
@@ -72,6 +72,9 @@ rewrite: .venv/tools  ## regenerate every recorded and generated file; read the 
 
 test-servers: .venv/tools  ## reference and Apache servers under kills and partitions
 	$(DEV) -m pytest $(SERVERS) $(ARGS)
+
+test-conformance: .venv/tests  ## the stored traces on Apache's releases; ARGS=--help lists the options
+	$(DEV) -m tests.conformance.suite $(ARGS)
 
 test-simulation: .venv/tests  ## the reference server under power loss, with fresh seeds; ARGS=--help lists the options
 	$(DEV) -m tests.simulation $(ARGS)
