@@ -45,7 +45,9 @@ def test_divergence_is_shrunk_and_can_be_replayed(
     file = tmp_path / "run.json"
     with monkeypatch.context() as patched:
         patched.setattr(replay, "_await_agreement", diverge_after_crash)
-        found = zabcheck("conform", "--walks", 1, "--seed", 250, "--steps", 2, "--json", file)  # elect, crash
+        found = zabcheck(
+            "conform", "--walks", 1, "--seed", 1057, "--steps", 2, "--json", file
+        )  # elect, crash
         replayed = zabcheck("replay", file, "--on", "apache")
     assert (found.status, replayed.status) == (1, 1), (found, replayed)
     assert f"zabcheck replay {file} --on apache" in found.out

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.cli.processes import list_apache_servers
+from tests.conformance.apache import runs
 from tests.real.jars import list_tested_builds, require_build
 from zabcheck import validate
 from zabcheck.checker.counterexample.replay import replay_trace
@@ -20,6 +21,8 @@ from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.conformance.divergence import DivergenceKind
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, detect_release
 from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.catalog.switches import Sync
+from zabcheck.model.zookeeper.protocol import learner
 from zabcheck.reports.result_reader import read_result
 
 if TYPE_CHECKING:
@@ -100,6 +103,59 @@ def test_witness_of_failover_replays(
     assert result["recording"]["verdict"] == "conforms"
 
 
+def replay_run(run, build, folder):
+    return replay_on_apache(run.evaluator, run.path, run.states, folder, require_build(build))
+
+
+@pytest.mark.long_except("join_after_write-3.8.6")
+@pytest.mark.parametrize(
+    ("build_run", "release"),
+    [
+        (runs.join_after_write, "3.8.6"),
+        (runs.lose_snap, "3.9.6"),
+        (runs.ack_of_removed_voter, "3.9.6"),
+        (runs.weigh_single_voter, "3.9.6"),
+        (runs.former_observer_leads, "3.9.6"),
+    ],
+)
+def test_scripted_runs_conform(build_run, release: str, tmp_path: Path) -> None:
+    run = build_run(release)
+    result = replay_run(run, release, tmp_path)
+    assert result.difference == ""
+    assert (result.steps, result.steps + result.idle_steps) == (len(run.path), len(run.run_until_idle().path))
+
+
+@pytest.mark.long
+def test_the_committed_log_tells_two_releases_apart_after_the_last_step(tmp_path: Path) -> None:
+    result = replay_run(runs.join_after_write("3.9.3"), "3.9.6", tmp_path)
+    assert result.divergence.kind is DivergenceKind.COMMITTED_LOG
+    assert result.difference.startswith("after the last step")
+
+
+@pytest.mark.long
+def test_a_server_with_work_that_the_model_lacks_diverges(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setitem(learner.SYNC_STEP_HANDLERS, Sync.ACK_UPTODATE, lambda *_: None)
+    result = replay_run(runs.join_after_write("3.9.6"), "3.9.6", tmp_path)
+    assert result.divergence.kind is DivergenceKind.NOT_IDLE
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("build_run", "release", "kind"),
+    [
+        (runs.observer_misses_reconfig, "3.9.6", DivergenceKind.QUEUED_PACKETS),
+        (runs.stale_sync_mode, "3.9.6", DivergenceKind.LAST_PROCESSED_ZXID),
+        (runs.replace_log_file, "3.9.6", DivergenceKind.LOG_RECORDS),
+        (runs.former_observer_leads, "3.8.6", DivergenceKind.WRONG_PACKETS),
+        (runs.close_before_deferred_acks, "3.8.6", DivergenceKind.BREAKPOINT_NOT_REACHED),
+    ],
+)
+def test_servers_diverge_in_each_known_deviation(build_run, release: str, kind, tmp_path: Path) -> None:
+    result = replay_run(build_run(release), release, tmp_path)
+    assert result.divergence.kind is kind
+    assert "known deviation" in result.difference
+
+
 def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path, golden) -> None:
     path = tmp_path / "mutant.json"
     options = "--release 3.8.0 --election coarse --discovery coarse --variant no-trunc --property ProposalConsistent"
@@ -113,26 +169,15 @@ def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path,
 @pytest.mark.parametrize(
     ("seed", "rare_transitions"),
     [
-        (8, {"epoch_write_fail", "log_write_fail"}),
-        (
-            13,
-            {
-                "process_notification",
-                "finalize_election",
-                "election_connection_reset",
-                "orphaned_log_thread_write",
-            },
-        ),
-        (24, {"learner_process_snap", "crash_in_snapshot"}),
-        (51, {"observer_process_inform", "learner_process_trunc"}),
+        (1, {"epoch_write_fail", "log_write_fail", "leader_process_reconfig", "adopt_configuration"}),
+        (471, {"process_notification", "finalize_election", "election_connection_reset"}),
+        (51, {"learner_process_snap", "crash_in_snapshot"}),
+        (94, {"observer_process_inform", "learner_process_trunc", "orphaned_log_thread_write"}),
     ],
     ids=["write failures", "elections", "snapshots", "observers and truncation"],
 )
 def test_random_runs_conform(zabcheck, seed: int, rare_transitions: set[str]) -> None:
-    """Together, these runs take every transition that those of the first 20 seeds take.
-
-    A new transition changes the run of each seed, so it can require other seeds.
-    """
+    """A new transition or option changes the run of each seed, so it can require other seeds."""
     outcome = zabcheck("conform", "--walks", 1, "--seed", seed, "--json", "-")
     assert outcome.out, outcome.err
     result = json.loads(outcome.out)

@@ -98,6 +98,13 @@ def former_observer_leads(release):
     return finish(script)
 
 
+def weigh_single_voter(release):
+    """A reconfig gives the only voter the weight 1, which a configuration file does not tell from the default."""
+    script = start(release, servers=1, observers=1, reconfigurations=1, change="weight")
+    settle_after_each(script, "elect(1, (1,))", "leader_process_reconfig(1, weight 1)")
+    return finish(script)
+
+
 def close_before_deferred_acks(release):
     """A follower's connection closes just after UPTODATE, while the commit of its DIFF is still buffered."""
     script = start(release)

@@ -1,4 +1,4 @@
-"""The known deviations are found at the steps where real servers diverge (see ``test_replay_apache``), and only there."""
+"""Finding the known deviations in a run. ``test_replay_apache`` shows that real servers diverge in each."""
 
 import pytest
 

@@ -104,7 +104,8 @@ def _choose_reconfigurations(args: argparse.Namespace) -> int | None:
     try:
         require_proxy_host()
     except ServerError as error:
-        print_stderr(f"zabcheck: note: the traces have no membership changes, because {error.message}")
+        if not args.quiet:
+            print_stderr(f"zabcheck: note: the traces have no membership changes, because {error.message}")
         return 0
     return None
 

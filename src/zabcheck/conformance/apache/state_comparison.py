@@ -16,6 +16,7 @@ from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import load_newest_snapshot
 from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.configuration import Reconfig, get_proposed_configuration
+from zabcheck.model.quorums import Hierarchical
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state.log import Log, make_log
 from zabcheck.model.zookeeper.state.messages import End, Role
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.implementation.replication import TxnEntry
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.proposals import Outstanding
@@ -89,18 +91,21 @@ def _observe_disk(me: Server, files: Files, folder: Path) -> Iterator[_Compariso
         DivergenceKind.STORED_TRANSACTIONS, _normalize_log(me.disk.log), _normalize_log(files.restore().log)
     )
     if model_files := me.disk.value.files:
-        yield _Comparison(DivergenceKind.LOG_RECORDS, model_files.records, files.records)
+        records = make_log(*map(_normalize_record, model_files.records))
+        yield _Comparison(DivergenceKind.LOG_RECORDS, records, files.records)
         yield _Comparison(DivergenceKind.SNAPSHOT_ZXID, model_files.snapshot_zxid, files.snapshot_zxid)
         yield _Comparison(DivergenceKind.SNAPSHOT, _normalize_log(model_files.snapshot), files.snapshot)
     if me.membership:
         committed, last_seen = (
-            replace(configuration, lines=())
+            _normalize_configuration(configuration)
             for configuration in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
         )
-        yield _Comparison(DivergenceKind.CONFIGURATION, me.membership.committed, committed)
+        yield _Comparison(DivergenceKind.CONFIGURATION, _normalize_configuration(me.configuration), committed)
         saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
         if committed.version != ZERO_ZXID:
-            yield _Comparison(DivergenceKind.LAST_SEEN_CONFIGURATION, saved, last_seen)
+            yield _Comparison(
+                DivergenceKind.LAST_SEEN_CONFIGURATION, _normalize_configuration(saved), last_seen
+            )
 
 
 def _observe_memory(
@@ -205,9 +210,22 @@ def _normalize_log(log: Log) -> Log:
     return make_log(*(txn for txn in dict.fromkeys(log) if not get_proposed_configuration(txn)))
 
 
+def _normalize_configuration(configuration: Configuration) -> Configuration:
+    """Drop the addresses, which the model lacks, and the weights that equal the default."""
+    quorums = configuration.quorums
+    if isinstance(quorums, Hierarchical):
+        quorums = replace(quorums, weights=frozenset(pair for pair in quorums.weights if pair[1] != 1))
+    return replace(configuration, quorums=quorums, lines=())
+
+
+def _normalize_record(txn: Txn) -> Txn:
+    new = get_proposed_configuration(txn)
+    return Txn(txn.zxid, Reconfig(_normalize_configuration(new))) if new else txn
+
+
 def _decode_value(entry: TxnEntry) -> Reconfig | int | None:
     """Return a log entry's model value: a `Reconfig`, the number of the write whose znode it creates, or None."""
     if new := entry.configuration:
-        return Reconfig(replace(new, lines=()))
+        return Reconfig(_normalize_configuration(new))
     body = decode_body(entry.type, entry.body)
     return WRITE_BY_PATH.get(body.path) if isinstance(body, CreateTxn) else None
