@@ -110,9 +110,10 @@ class StepExecutor(ElectionSteps):
         """Run the election of `elect`, up to the supporters' attempts to connect.
 
         The leader votes first. The others receive only its votes until all have adopted them, since two of them could
-        otherwise agree on a weaker candidate.
+        otherwise agree on a weaker candidate. A joiner that the leader does not know of learns its vote from them.
         """
         learners = [sid for sid in supporters if sid != leader]
+        notified = [sid for sid in learners if sid in self._before.servers[leader].voters]
         self._ensemble.isolate(supporters)
         self._ensemble.cut_pairwise(learners)
         round_ = self._allocate_round()
@@ -129,7 +130,7 @@ class StepExecutor(ElectionSteps):
             lambda: Divergence(DivergenceKind.LEADER_NOT_ELECTED, f"server {leader} was not elected"),
         )
         leader_server.wait_until(
-            lambda: all(self._servers[sid].proposed_leader == leader for sid in learners),
+            lambda: all(self._servers[sid].proposed_leader == leader for sid in notified),
             lambda: Divergence(
                 DivergenceKind.VOTE_NOT_ADOPTED, f"a supporter did not vote for server {leader}"
             ),
