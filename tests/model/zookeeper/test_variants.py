@@ -101,7 +101,7 @@ CAUGHT = [
     Caught("ZOOKEEPER-2355", "CommittedEventually", {}, 29, 294106, long=True),
     Caught("ZOOKEEPER-4925", "CommittedLogDurability", {"crashes": 2}, 27, 179351, long=True),
     Caught("ZOOKEEPER-4925", "CommittedLogCurrent", {}, 15, 27086),
-    Caught("gap-after-trunc", "CommittedLogCurrent", {}, 24, 82335),
+    Caught("gap-after-trunc", "CommittedLogCurrent", {}, 25, 82335),
     Caught("ZOOKEEPER-4882", "LogContiguity", {}, 41, 352339, long=True),
     Caught("ZOOKEEPER-1653", "EpochFiles", {"window": 1}, 31, 85081, long=True),
     Caught("ZOOKEEPER-2354", "EpochFiles", {"window": 1}, 31, 85081),
