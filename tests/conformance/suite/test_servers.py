@@ -33,7 +33,6 @@ def test_a_diff_agrees(release):
 def test_servers_reject_the_model_of_other_switches(model, servers, tmp_path):
     run = load("diff", model)
     result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, require_build(servers))
-    print(result.difference)  # noqa: T201
     assert result.divergence
     assert run.path[result.steps].instance.name == "learner_continue_sync"
 
@@ -41,7 +40,8 @@ def test_servers_reject_the_model_of_other_switches(model, servers, tmp_path):
 INVERSIONS = {
     "recency": "leader.py record_epoch_ack: if (epoch, zxid) > leader_summary and me.scope.switches.checks_recency "
     "and me.scope.switches.epoch_files -> true",
-    "finalize-wait": "election.py count_vote: if me.finalizing -> true",
+    "earlier-epoch": "learner.py on_leaderinfo: if switches.epoch_files and switches.refuses_earlier_epochs "
+    "and (packet.epoch < me.promised_epoch) -> true",
     "designation": "reconfiguration.py commit_configuration: if me.membership and designated != me.sid -> true",
 }
 
@@ -53,11 +53,11 @@ INVERSIONS = {
         pytest.param(*case, id=case[0])
         for case in (
             ("recency", "follower-ahead", Kind.CURRENT_EPOCH),
-            ("finalize-wait", "restarted-leader", Kind.VOTE),
+            ("earlier-epoch", "epochs", Kind.ACCEPTED_EPOCH),
             ("designation", "designated-leader", Kind.ALLOWED_TO_COMMIT),
-            ("ZOOKEEPER-1154", "follower-ahead", Kind.WRONG_PACKETS),
+            ("ZOOKEEPER-1154", "follower-ahead", Kind.QUEUED_PACKETS),
             ("ZOOKEEPER-3642", "snap", Kind.LAST_PROCESSED_ZXID),
-            ("ZOOKEEPER-4925", "diff", Kind.COMMITTED_LOG),
+            ("ZOOKEEPER-4925", "busy-leader", Kind.COMMITTED_LOG),
         )
     ],
 )
@@ -66,5 +66,4 @@ def test_servers_reject_an_error_at_the_estimated_step(error, trace, kind, tmp_p
     wrong = follow_inverted(run, branch) if branch else follow_with_switches(run, find_bug(error).switches)
     with intercept(branch.__eq__) if branch else nullcontext():
         result = replay_on_apache(wrong.evaluator, wrong.path, wrong.states, tmp_path, require_build("3.9.6"))
-    print(result.difference)  # noqa: T201
     assert (result.divergence and result.divergence.kind, result.steps) == (kind, len(wrong.path) - 1)
