@@ -20,7 +20,7 @@ from zabcheck._import_hook import read_table, resolve_path
 ROOT = Path(__file__).parents[2]
 PACKAGE = Path(zabcheck.__file__).parent
 # Names that were deleted, although `find_lost_names` mistakes an unrelated new definition for their successor.
-UNRELATED = set()
+UNRELATED = {"zabcheck.cli.checking.conform:list_scopes"}
 
 
 def run_python(program):
