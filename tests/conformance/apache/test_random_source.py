@@ -5,11 +5,12 @@ from random import Random
 import pytest
 
 from tests.conformance.apache import runs
-from zabcheck.cli.checking.conform import make_evaluator
-from zabcheck.conformance.apache import random_source
+from zabcheck.cli.checking import conform
+from zabcheck.conformance.apache import host_aliases, random_source
 from zabcheck.conformance.apache.random_source import RandomRunSource, draw_bounds
 from zabcheck.conformance.apache.replay import write_initial_disks
 from zabcheck.conformance.expansion import expand_run
+from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper import Scope
 from zabcheck.model.zookeeper.ensemble import make_cold_disks
 
@@ -19,7 +20,7 @@ def draw_scopes(reconfigurations):
 
 
 def build_evaluator(bounds):
-    return make_evaluator(bounds, lambda: None)
+    return conform.make_evaluator(bounds, lambda: None)
 
 
 def test_bounds_include_empty_logs_several_writes_and_reconfigurations():
@@ -33,6 +34,19 @@ def test_bounds_include_empty_logs_several_writes_and_reconfigurations():
 @pytest.mark.parametrize("bound", [0, 1, 7])
 def test_a_given_bound_on_reconfigurations_applies_to_every_run(bound):
     assert {scope.reconfigurations for scope in draw_scopes(bound)} == {bound}
+
+
+def test_conform_draws_no_reconfigurations_on_a_host_without_the_proxy_address(monkeypatch, capsys):
+    def refuse():
+        raise ServerError("the address is missing")
+
+    def list_bounds(_args, generate_runs, *_):
+        return {run.evaluator.scope.reconfigurations for _, run in generate_runs(lambda: None)}
+
+    monkeypatch.setattr(host_aliases, "require_proxy_host", refuse)
+    monkeypatch.setattr(conform, "run_campaign", list_bounds)
+    assert conform.run(["--release", "3.9.6", "--walks", "4", "--steps", "1"]) == {0}
+    assert "no membership changes, because the address is missing" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("seed", range(4))
