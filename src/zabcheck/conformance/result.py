@@ -31,6 +31,7 @@ COMPARED = (
 DICTATED = (
     "when a leader loses its quorum",
     "when a connection times out",
+    "when finalizeWait ends",
     "which votes arrive in a one-step election",
     "whether a leader's log is small enough to send",
 )
