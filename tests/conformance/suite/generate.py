@@ -5,7 +5,7 @@ import re
 import tomllib
 from pathlib import Path
 
-from tests.conformance.suite.stored import SUITES, TRACE_DIR
+from tests.conformance.suite.stored import SUITES, TRACE_DIR, applies_to
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.cli.checking.conform import make_evaluator
 from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
@@ -75,7 +75,7 @@ def generate_traces(name):
     """Return the text of a script's traces by path. The suites in which it takes the same steps share a file."""
     releases_by_steps = {}
     for releases in SUITES:
-        if releases[-1] in SCRIPTS[name].get("suites", releases):
+        if applies_to(SCRIPTS[name], releases[-1]):
             steps = _format_steps(run_script(name, releases[-1]))
             releases_by_steps.setdefault(steps, []).extend(releases)
     return {

@@ -4,6 +4,7 @@ import tomllib
 from dataclasses import asdict
 from pathlib import Path
 
+from tests.conformance.suite.stored import applies_to
 from zabcheck.model.zookeeper.catalog.switches import format_switch_value
 from zabcheck.model.zookeeper.scope import Scope
 
@@ -29,5 +30,5 @@ def list_without_witness(release):
 
 def _list_possible(kind, release):
     excluded = list_excluded(release)
-    groups = (group for group in REASONS[kind] if release in group.get("suites", [release]))
+    groups = (group for group in REASONS[kind] if applies_to(group, release))
     return [branch for group in groups for branch in group["branches"] if branch not in excluded]

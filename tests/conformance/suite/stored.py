@@ -24,6 +24,13 @@ def _group_releases():
 SUITES = _group_releases()
 
 
+def applies_to(entry, release):
+    """Return whether a script or a group of reasons is for the suite of a release. Without ``suites``, it is for all."""
+    return any(
+        RELEASE_SWITCHES[other] == RELEASE_SWITCHES[release] for other in entry.get("suites", [release])
+    )
+
+
 def list_traces(release):
     """Return the files of a release's suite, by the name of their script."""
     files = sorted(TRACE_DIR.glob("*.json"))

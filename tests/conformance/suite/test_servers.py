@@ -8,7 +8,7 @@ from tests.conformance.suite.__main__ import replay
 from tests.conformance.suite.branches import intercept
 from tests.conformance.suite.power import follow_inverted, follow_with_switches
 from tests.conformance.suite.stored import list_traces, load_run
-from tests.real.jars import CHECKSUMS, require_build
+from tests.real.jars import CHECKSUMS, find_builds, require_build
 from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.conformance.divergence import DivergenceKind as Kind
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
@@ -25,12 +25,14 @@ def test_a_diff_agrees(release):
     assert replay(list_traces(release)["diff"], release, require_build(release)) == ""
 
 
-@pytest.mark.long_except("3.8.7-3.9.6")
+@pytest.mark.long_except("3.9.2-3.9.6")
 @pytest.mark.parametrize(
     ("model", "servers"),
-    [("3.8.4", "3.8.7"), ("3.8.7", "3.8.4"), ("3.9.2", "3.9.6"), ("3.9.6", "3.9.2"), ("3.8.7", "3.9.6")],
+    [("3.6.4", "3.8.6"), ("3.8.6", "3.6.4"), ("3.9.2", "3.9.6"), ("3.9.6", "3.9.2")],
 )
 def test_servers_reject_the_model_of_other_switches(model, servers, tmp_path):
+    if servers not in {*CHECKSUMS, *find_builds()}:
+        pytest.skip(f"CI does not download this release: make zookeeper-jars RELEASES={servers}")
     run = load("diff", model)
     result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, require_build(servers))
     assert result.divergence
