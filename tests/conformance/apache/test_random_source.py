@@ -72,6 +72,14 @@ def test_an_idle_run_has_delivered_the_write_and_started_no_election():
     assert run.truncate(0).run_until_idle().path == ()
 
 
+def test_no_run_has_a_reconfig_whose_quorum_needs_a_disconnected_follower():
+    script = runs.start("3.9.6", reconfigurations=1, change="remove")
+    runs.settle_after_each(script, "elect(3, (2, 3))")
+    script.take("learner_time_out(2, 3)", "leader_process_reconfig(3, remove 1)")
+    run = runs.finish(script)
+    assert run.remove_steps(0, 0).path == run.path[:-1]
+
+
 def test_an_absent_voter_gets_a_disk_with_the_fine_election(tmp_path):
     scope = Scope(absent=1, election="fine", storage="fine")
     write_initial_disks(scope, tmp_path, make_cold_disks(scope))

@@ -9,6 +9,7 @@ from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
 from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.model.zookeeper.state.messages import End
+from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -111,7 +112,8 @@ def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
 
     A log write after the leader connection has closed may throw a ``NullPointerException``
     (``SendAckRequestProcessor.flush`` in 3.8), which shuts the server down differently. An election connection is reset
-    while a vote is held, so one of its two servers must still be sending votes.
+    while a vote is held, so one of its two servers must still be sending votes. A real leader notices a closed
+    connection at once, and then refuses a reconfig whose quorum needs that follower.
     """
     match instance.name:
         case "election_connection_reset":
@@ -119,6 +121,13 @@ def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
                 state.servers[sid].proposal and not state.servers[sid].finalizing
                 for sid in instance.arguments
             )
+        case "leader_process_reconfig":
+            sid, change = instance.arguments
+            me = state.servers[sid]
+            followers = filter(me.treats_as_follower, me.list_learners(*FORWARDING_STAGES))
+            connected = {sid, *(other for other in followers if state.links[sid][other].is_open)}
+            new = change.apply_to(me.configurations[-1])
+            return new is not None and bool(new.quorums.contains_quorum(connected))
         case "log_thread_write":
             sid = instance.arguments[0]
             me = state.servers[sid]
