@@ -36,16 +36,28 @@ def test_a_given_bound_on_reconfigurations_applies_to_every_run(bound):
     assert {scope.reconfigurations for scope in draw_scopes(bound)} == {bound}
 
 
-def test_conform_draws_no_reconfigurations_on_a_host_without_the_proxy_address(monkeypatch, capsys):
-    def refuse():
-        raise ServerError("the address is missing")
+def collect_reconfigurations(monkeypatch, release):
+    """Return the bounds on membership changes in the first runs of ``conform``."""
 
     def list_bounds(_args, generate_runs, *_):
         return {run.evaluator.scope.reconfigurations for _, run in generate_runs(lambda: None)}
 
-    monkeypatch.setattr(host_aliases, "require_proxy_host", refuse)
     monkeypatch.setattr(conform, "run_campaign", list_bounds)
-    assert conform.run(["--release", "3.9.6", "--walks", "4", "--steps", "1"]) == {0}
+    return conform.run(["--release", release, "--walks", "2", "--steps", "1"])
+
+
+@pytest.mark.parametrize(("release", "has_reconfig"), [("3.9.6", True), ("3.4.14", False)])
+def test_conform_draws_reconfigurations_if_the_release_has_them(monkeypatch, release, has_reconfig):
+    monkeypatch.setattr(host_aliases, "require_proxy_host", lambda: None)
+    assert any(collect_reconfigurations(monkeypatch, release)) is has_reconfig
+
+
+def test_conform_draws_no_reconfigurations_on_a_host_without_the_proxy_address(monkeypatch, capsys):
+    def refuse():
+        raise ServerError("the address is missing")
+
+    monkeypatch.setattr(host_aliases, "require_proxy_host", refuse)
+    assert collect_reconfigurations(monkeypatch, "3.9.6") == {0}
     assert "no membership changes, because the address is missing" in capsys.readouterr().err
 
 

@@ -24,6 +24,7 @@ from zabcheck.cli.signals import InterruptHandler
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import detect_release, find_installed_jar_dir
 from zabcheck.model import shipped
+from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.reports.commands.conform import print_conformance, serialize_conformance, summarize_conformance
 from zabcheck.reports.text.humanize import format_count, format_duration
 
@@ -85,8 +86,8 @@ def run(arguments: Sequence[str]) -> int:
     with require_kazoo():
         from zabcheck.conformance.apache.random_source import RandomRunSource
     release = args.release or detect_release(find_jars(args))
-    make_evaluator({"release": release}, lambda: None)  # reject an unknown release before any server starts
-    source = RandomRunSource(args.steps, _choose_reconfigurations(args))
+    modeled = make_evaluator({"release": release}, lambda: None).scope.release  # resolves an alias
+    source = RandomRunSource(args.steps, _choose_reconfigurations(args, modeled))
 
     def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
         for seed in range(args.seed, args.seed + args.walks):
@@ -95,12 +96,14 @@ def run(arguments: Sequence[str]) -> int:
     return run_campaign(args, generate_runs, args.walks, source)
 
 
-def _choose_reconfigurations(args: argparse.Namespace) -> int | None:
+def _choose_reconfigurations(args: argparse.Namespace, release: str) -> int | None:
     """Return the bound on membership changes, or None if each run may draw its own."""
     from zabcheck.conformance.apache.host_aliases import require_proxy_host
 
     if args.reconfigurations is not None:
         return int(args.reconfigurations)
+    if release != FIXED and not is_in_ranges(release, "since 3.5.0"):  # it has no reconfig
+        return 0
     try:
         require_proxy_host()
     except ServerError as error:
