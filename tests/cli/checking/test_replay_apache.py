@@ -125,21 +125,19 @@ def test_scripted_runs_conform(build_run, release: str, tmp_path: Path) -> None:
     assert (result.steps, result.steps + result.idle_steps) == (len(run.path), len(run.run_until_idle().path))
 
 
-@pytest.mark.long
 def test_the_committed_log_tells_two_releases_apart_after_the_last_step(tmp_path: Path) -> None:
     result = replay_run(runs.join_after_write("3.9.3"), "3.9.6", tmp_path)
     assert result.divergence.kind is DivergenceKind.COMMITTED_LOG
     assert result.difference.startswith("after the last step")
 
 
-@pytest.mark.long
 def test_a_server_with_work_that_the_model_lacks_diverges(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setitem(learner.SYNC_STEP_HANDLERS, Sync.ACK_UPTODATE, lambda *_: None)
     result = replay_run(runs.join_after_write("3.9.6"), "3.9.6", tmp_path)
     assert result.divergence.kind is DivergenceKind.NOT_IDLE
 
 
-@pytest.mark.long
+@pytest.mark.long_except("stale_sync_mode-3.9.6-DivergenceKind.LAST_PROCESSED_ZXID")
 @pytest.mark.parametrize(
     ("build_run", "release", "kind"),
     [
