@@ -15,6 +15,7 @@ from tests.conformance.suite.search import search
 from tests.conformance.suite.stored import SUITES, TRACE_DIR, list_traces, load_run
 from tests.golden import ROOT
 from tests.model.zookeeper.test_untaken_branches import LIST
+from zabcheck.conformance.apache.deviations import find_deviation
 
 pytestmark = pytest.mark.slow
 each_suite = pytest.mark.parametrize("releases", SUITES[::-1], ids=lambda releases: releases[-1])
@@ -70,6 +71,13 @@ def test_each_trace_has_agreed_with_each_release(releases):
     ]
     assert digests
     assert not outdated, "run `make test-conformance ARGS=--outdated`"
+
+
+@each_suite
+def test_no_trace_enters_a_known_deviation(releases):
+    assert {
+        name: found for name, run in load_suite(releases[-1]).items() if (found := find_deviation(run))
+    } == {}
 
 
 @pytest.mark.long_except("3.9.6")
