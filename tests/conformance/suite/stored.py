@@ -25,7 +25,7 @@ SUITES = _group_releases()
 
 
 def applies_to(entry, release):
-    """Return whether a script or a group of reasons is for the suite of a release. Without ``suites``, it is for all."""
+    """Return whether a script or a group of reasons is for the suite of a release; by default, it is for all."""
     return any(
         RELEASE_SWITCHES[other] == RELEASE_SWITCHES[release] for other in entry.get("suites", [release])
     )
