@@ -133,7 +133,8 @@ def test_the_committed_log_tells_two_releases_apart_after_the_last_step(tmp_path
 
 def test_a_server_with_work_that_the_model_lacks_diverges(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setitem(learner.SYNC_STEP_HANDLERS, Sync.ACK_UPTODATE, lambda *_: None)
-    result = replay_run(runs.join_after_write("3.9.6"), "3.9.6", tmp_path)
+    election = runs.join_after_write("3.9.6").truncate(1)  # a write would expose the missing ACK sooner
+    result = replay_run(election, "3.9.6", tmp_path)
     assert result.divergence.kind is DivergenceKind.NOT_IDLE
 
 
