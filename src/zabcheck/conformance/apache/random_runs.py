@@ -6,8 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.evaluation.evaluator import PathStep
+from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
 from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.model.zookeeper.state.messages import End
+from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -36,6 +38,18 @@ class ModelRun:
         """Return the prefix with the first ``length`` steps."""
         return ModelRun(self.evaluator, self.path[:length], self.states[: length + 1])
 
+    def run_until_idle(self) -> ModelRun:
+        """Return the run, followed by steps of `IDLE_TRANSITIONS` until none is enabled."""
+        transitions = self.evaluator.selection.transitions
+        instances = [
+            instance for name in IDLE_TRANSITIONS for instance in transitions if instance.name == name
+        ]
+        path, states = list(self.path), list(self.states)
+        while chosen := next(_list_replayable_steps(self.evaluator, states[-1], instances), None):
+            path.append(chosen[0])
+            states.append(chosen[1])
+        return ModelRun(self.evaluator, tuple(path), tuple(states))
+
     def remove_steps(self, start: int, end: int) -> ModelRun:
         """Return the run without ``path[start:end]`` and without the later steps that are then disabled."""
         path, states = list(self.path[:start]), list(self.states[: start + 1])
@@ -48,19 +62,21 @@ class ModelRun:
         return ModelRun(self.evaluator, tuple(path), tuple(states))
 
 
-def generate_run(evaluator: Evaluator, random: Random, length: int) -> ModelRun:
+def generate_run(
+    evaluator: Evaluator, random: Random, length: int, fault_probability: float = FAULT_PROBABILITY
+) -> ModelRun:
     """Generate a random run of at most ``length`` replayable steps.
 
     At each step the transition instances race with exponentially distributed delays, and the first enabled one wins.
     """
     states, path = [random.choice(evaluator.initial)], list[PathStep]()
-    # In one step, a real leader syncs all learners from its on-disk log or none. A run keeps one of the two choices.
+    # A run keeps one of the two ways to sync a learner that is behind committedLog: the on-disk log, or SNAP.
     excluded_choice = random.choice((0, 1))
     delays_faults = random.random() < DELAYED_FAULTS_PROBABILITY
     rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]
     declared = evaluator.model.transitions
     while len(path) < length:
-        wants_fault = not delays_faults and random.random() < FAULT_PROBABILITY
+        wants_fault = not delays_faults and random.random() < fault_probability
         race = sorted(
             rates,
             key=lambda entry: (declared[entry[0].name].fault != wants_fault, random.expovariate(entry[1])),
@@ -87,7 +103,8 @@ def _list_replayable_steps(
             evaluator.load_proxy(state), instance
         ):
             for choices, after in evaluator.successors(state, instance):
-                yield PathStep(instance, choices), after
+                if len(set(choices)) <= 1:  # a real leader syncs all learners from its on-disk log or none
+                    yield PathStep(instance, choices), after
 
 
 def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
@@ -95,7 +112,8 @@ def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
 
     A log write after the leader connection has closed may throw a ``NullPointerException``
     (``SendAckRequestProcessor.flush`` in 3.8), which shuts the server down differently. An election connection is reset
-    while a vote is held, so one of its two servers must still be sending votes.
+    while a vote is held, so one of its two servers must still be sending votes. A real leader notices a closed
+    connection at once, and then refuses a reconfig whose quorum needs that follower.
     """
     match instance.name:
         case "election_connection_reset":
@@ -103,6 +121,13 @@ def _is_reliably_replayable(state: Any, instance: Instance) -> bool:
                 state.servers[sid].proposal and not state.servers[sid].finalizing
                 for sid in instance.arguments
             )
+        case "leader_process_reconfig":
+            sid, change = instance.arguments
+            me = state.servers[sid]
+            followers = filter(me.treats_as_follower, me.list_learners(*FORWARDING_STAGES))
+            connected = {sid, *(other for other in followers if state.links[sid][other].is_open)}
+            new = change.apply_to(me.configurations[-1])
+            return new is not None and bool(new.quorums.contains_quorum(connected))
         case "log_thread_write":
             sid = instance.arguments[0]
             me = state.servers[sid]

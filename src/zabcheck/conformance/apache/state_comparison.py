@@ -16,6 +16,7 @@ from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import load_newest_snapshot
 from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.configuration import Reconfig, get_proposed_configuration
+from zabcheck.model.quorums import Hierarchical
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state.log import Log, make_log
 from zabcheck.model.zookeeper.state.messages import End, Role
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.implementation.replication import TxnEntry
+    from zabcheck.model.configuration import Configuration
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.proposals import Outstanding
@@ -45,6 +47,7 @@ LABELS = {
     DivergenceKind.LAST_SEEN_CONFIGURATION: "the last-seen configuration on disk",
     DivergenceKind.ROLE: "the role",
     DivergenceKind.LAST_PROCESSED_ZXID: "lastProcessedZxid",
+    DivergenceKind.COMMITTED_LOG: "committedLog",
     DivergenceKind.OUTSTANDING_PROPOSALS: "outstandingProposals",
     DivergenceKind.ALLOWED_TO_COMMIT: "allowedToCommit",
     DivergenceKind.QUEUED_PACKETS: "the number of packets queued for server {learner}",
@@ -88,24 +91,27 @@ def _observe_disk(me: Server, files: Files, folder: Path) -> Iterator[_Compariso
         DivergenceKind.STORED_TRANSACTIONS, _normalize_log(me.disk.log), _normalize_log(files.restore().log)
     )
     if model_files := me.disk.value.files:
-        yield _Comparison(DivergenceKind.LOG_RECORDS, model_files.records, files.records)
+        records = make_log(*map(_normalize_record, model_files.records))
+        yield _Comparison(DivergenceKind.LOG_RECORDS, records, files.records)
         yield _Comparison(DivergenceKind.SNAPSHOT_ZXID, model_files.snapshot_zxid, files.snapshot_zxid)
         yield _Comparison(DivergenceKind.SNAPSHOT, _normalize_log(model_files.snapshot), files.snapshot)
     if me.membership:
         committed, last_seen = (
-            replace(configuration, lines=())
+            _normalize_configuration(configuration)
             for configuration in dynamic_files.read_configurations(folder.parents[1] / "zoo.cfg")
         )
-        yield _Comparison(DivergenceKind.CONFIGURATION, me.membership.committed, committed)
+        yield _Comparison(DivergenceKind.CONFIGURATION, _normalize_configuration(me.configuration), committed)
         saved = me.configuration if me.membership.is_unsaved else me.membership.last_seen
         if committed.version != ZERO_ZXID:
-            yield _Comparison(DivergenceKind.LAST_SEEN_CONFIGURATION, saved, last_seen)
+            yield _Comparison(
+                DivergenceKind.LAST_SEEN_CONFIGURATION, _normalize_configuration(saved), last_seen
+            )
 
 
 def _observe_memory(
     state: State, sid: int, files: Files, server: DebuggedServer | None
 ) -> Iterator[_Comparison]:
-    """Pair the role, last zxid and leader state in a server's JVM with those in the model.
+    """Pair the role, last zxid, committedLog and leader state in a server's JVM with those in the model.
 
     A real learner notices a closed leader connection at once, while the model takes a separate step for that. Its
     memory is not compared in between.
@@ -121,6 +127,8 @@ def _observe_memory(
     if server.vm.read_field(server.peer, "zkDb.initialized"):
         last = server.vm.read_field(server.peer, "zkDb.dataTree.lastProcessedZxid")
         yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, unpack_zxid(last))
+        cached = ", ".join(str(txn.zxid) for txn in me.committed_log.value)
+        yield _Comparison(DivergenceKind.COMMITTED_LOG, cached, read_committed_log(server))
     elif me.role is Role.LOOKING:  # the server reloads its database before it votes
         yield _Comparison(DivergenceKind.LAST_PROCESSED_ZXID, me.tree.zxid, files.restore().zxid)
     if not me.is_leading:
@@ -175,6 +183,13 @@ def read_outstanding(server: DebuggedServer) -> str:
     )
 
 
+def read_committed_log(server: DebuggedServer) -> str:
+    """Read the zxids of the transactions in ``ZKDatabase.committedLog`` from the JVM, oldest first."""
+    vm = server.vm
+    proposals = vm.read_deque(vm.read_field(server.peer, "zkDb.committedLog"))
+    return ", ".join(str(unpack_zxid(vm.read_field(proposal, "request.hdr.zxid"))) for proposal in proposals)
+
+
 def read_files(folder: Path) -> Files:
     """Read the transaction log and the newest snapshot of a data directory as model values."""
     database = Database()
@@ -195,9 +210,22 @@ def _normalize_log(log: Log) -> Log:
     return make_log(*(txn for txn in dict.fromkeys(log) if not get_proposed_configuration(txn)))
 
 
+def _normalize_configuration(configuration: Configuration) -> Configuration:
+    """Drop the addresses, which the model lacks, and the weights that equal the default."""
+    quorums = configuration.quorums
+    if isinstance(quorums, Hierarchical):
+        quorums = replace(quorums, weights=frozenset(pair for pair in quorums.weights if pair[1] != 1))
+    return replace(configuration, quorums=quorums, lines=())
+
+
+def _normalize_record(txn: Txn) -> Txn:
+    new = get_proposed_configuration(txn)
+    return Txn(txn.zxid, Reconfig(_normalize_configuration(new))) if new else txn
+
+
 def _decode_value(entry: TxnEntry) -> Reconfig | int | None:
     """Return a log entry's model value: a `Reconfig`, the number of the write whose znode it creates, or None."""
     if new := entry.configuration:
-        return Reconfig(replace(new, lines=()))
+        return Reconfig(_normalize_configuration(new))
     body = decode_body(entry.type, entry.body)
     return WRITE_BY_PATH.get(body.path) if isinstance(body, CreateTxn) else None

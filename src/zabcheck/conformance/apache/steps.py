@@ -53,6 +53,8 @@ class StepExecutor(ElectionSteps):
         self._voting: set[int] = set()
         self._leaders: set[int] = set()
         self._connected: set[int] = set()
+        # The observer that receives INFORM in the current step, with its number of orphaned records before it.
+        self._informed: dict[int, int] = {}
 
     def execute_step(self, index: int, before: State) -> None:
         """Execute step ``index`` from the model state ``before``. Raises `StepFailedError` if the servers do not."""
@@ -69,6 +71,7 @@ class StepExecutor(ElectionSteps):
         self._voting = {sid for sid, me in before.servers.items() if me.proposal}
         self._leaders = {sid for sid, me in before.servers.items() if me.is_leading}
         self._connected = {sid for sid, me in before.servers.items() if me.connected}
+        self._informed = {}
         self._ensemble.writer.connect_to_leaders(
             [sid for sid, me in before.servers.items() if me.is_leading and me.phase is Phase.BROADCAST]
         )
@@ -83,6 +86,8 @@ class StepExecutor(ElectionSteps):
         for sid, me in after.servers.items():
             if me.role is Role.DOWN:
                 continue
+            if sid in self._informed and len(me.orphans) > self._informed[sid]:
+                self._servers[sid].await_hit("log", None, "queued")  # the INFORM that also ends the role
             if me.role is Role.LOOKING and not (
                 sid in self._voting or self._servers[sid].find_hit("election")
             ):
@@ -105,9 +110,10 @@ class StepExecutor(ElectionSteps):
         """Run the election of `elect`, up to the supporters' attempts to connect.
 
         The leader votes first. The others receive only its votes until all have adopted them, since two of them could
-        otherwise agree on a weaker candidate.
+        otherwise agree on a weaker candidate. A joiner that the leader does not know of learns its vote from them.
         """
         learners = [sid for sid in supporters if sid != leader]
+        notified = [sid for sid in learners if sid in self._before.servers[leader].voters]
         self._ensemble.isolate(supporters)
         self._ensemble.cut_pairwise(learners)
         round_ = self._allocate_round()
@@ -124,7 +130,7 @@ class StepExecutor(ElectionSteps):
             lambda: Divergence(DivergenceKind.LEADER_NOT_ELECTED, f"server {leader} was not elected"),
         )
         leader_server.wait_until(
-            lambda: all(self._servers[sid].proposed_leader == leader for sid in learners),
+            lambda: all(self._servers[sid].proposed_leader == leader for sid in notified),
             lambda: Divergence(
                 DivergenceKind.VOTE_NOT_ADOPTED, f"a supporter did not vote for server {leader}"
             ),
@@ -159,7 +165,7 @@ class StepExecutor(ElectionSteps):
             if server.elected_leader == leader:
                 return
             wrong_leader = server.elected_leader
-            server.resume_at("connect")  # to the wrong leader, named by stale votes
+            server.connect_to_leader()  # to the wrong leader, named by stale votes
             self._leave_role(server, wrong_leader)
         raise StepFailedError(
             Divergence(DivergenceKind.LEADER_NOT_FOUND, f"server {learner} did not discover leader {leader}")
@@ -172,7 +178,7 @@ class StepExecutor(ElectionSteps):
 
     def connect(self, learner: int, leader: int) -> None:
         """Connect one learner and wait for its handler. Connecting one at a time identifies the new handler."""
-        self._servers[learner].resume_at("connect")
+        self._servers[learner].connect_to_leader()
         leader_server = self._servers[leader]
         leader_server.wait_until(
             lambda: leader_server.register_handler(learner),
@@ -241,6 +247,9 @@ class StepExecutor(ElectionSteps):
         target = SYNC_BREAKPOINTS.get(me.steps[0])
         if me.steps[0] in LOGGING_SYNC_STEPS:
             self._advance_sync(server, "epoch")
+        elif me.steps[0] is Sync.LOG_REST:
+            for _ in me.to_acknowledge:
+                server.resume_at("acknowledge")
         elif target and not (target == "save" and me.sync_mode is SyncMode.DIFF):
             self._advance_sync(server, target)
             server.resume_at(target)
@@ -281,6 +290,7 @@ class StepExecutor(ElectionSteps):
     def observer_process_inform(self, learner: int, leader: int) -> None:
         """Deliver the leader's next INFORM packet to an observer."""
         self._deliver_packet(leader, learner, "INFORM")
+        self._informed = {learner: len(self._before.servers[learner].orphans)}
 
     def leader_process_ack(self, leader: int, learner: int) -> None:
         """Resume the leader's handler that holds the learner's next ACK."""
@@ -387,7 +397,7 @@ class StepExecutor(ElectionSteps):
         if not is_cut:
             self._ensemble.cut(learner, leader)
         if server.find_hit("connect"):
-            server.resume_at("connect")
+            server.connect_to_leader()
         self._leave_role(server, leader)
         if not is_cut:
             self._ensemble.heal(learner, leader)
@@ -446,7 +456,7 @@ class StepExecutor(ElectionSteps):
             if leader is not None and not server.find_hit("leave"):
                 self._ensemble.reset(server.sid, leader)
             if hit := server.find_hit("restore"):
-                server.vm.skip_method(hit)  # the snapshot was lost with the connection
+                server.lose_snap(hit)
             for name in ("leave",) if survives else ("leave", "log"):
                 if hit := server.find_hit(name):
                     server.vm.resume(hit)
