@@ -55,8 +55,6 @@ def _gives_up_data(loss: Loss) -> bool:
 
 
 def _explain_question(choices: Sequence[Procedure]) -> str:
-    if not choices[1:] and choices[0].loss.failed_digest:
-        return "the files give another tree than the leader had"
     complete = next((each for each in choices if not _gives_up_data(each.loss)), None)
     if complete is None:
         return "no usable disk has everything"
@@ -102,10 +100,6 @@ def _describe_given_up(loss: Loss) -> str:
     elif loss.ranges:
         count = format_count(sum(each.count for each in loss.ranges), "transaction")
         parts.append(f"no client write, only {count} of sessions, expiries or failed requests")
-    if loss.failed_digest and not loss.extra_paths:  # otherwise those name the difference
-        parts.append(
-            f"the tree that clients saw from zxid {loss.failed_digest}, which differs in unknown znodes"
-        )
     if loss.torn:
         parts.append("the torn record, which no disk has intact, and which may have been acknowledged")
     if loss.after is not None:

@@ -59,7 +59,6 @@ class ChoiceDescriber:
             extra_paths=self._redact(sorted(extra)),
             given_up=self._summarize(given_up),
             brought_back=self._summarize(brought_back),
-            failed_digest=kept.mismatch.zxid if kept.mismatch and not kept.mismatch.is_in_snapshot else None,
         )
         *steps, last = choice.steps
         last = replace(last, given_up_folders=tuple(self._list_folders(kept, choice)))

@@ -146,8 +146,6 @@ class Loss:
     given_up: ClientWrites = ClientWrites()
     brought_back: ClientWrites = ClientWrites()
     """The writes that a choice has, although a later epoch or, if it keeps a copy, a disk lacks them."""
-    failed_digest: Hex | None = None
-    """For a choice: the zxid from which the leader's digests show another tree than the kept one."""
 
 
 @dataclass(frozen=True)

@@ -246,16 +246,12 @@ def test_an_unsaved_admin_restore_withholds_the_plan(is_saved, tmp_path):
 
 
 @pytest.mark.slow
-def test_a_tree_that_fails_the_digests_is_no_pass_and_a_choice_says_so(tmp_path):
+def test_a_tree_that_fails_the_digests_gets_no_steps_although_no_disk_has_a_snapshot(tmp_path):
     first = create_nodes(leader := Leader(), "/a")
     leader.create("/restored")  # changes the tree without a record, as the admin command does
     later = leader.commit(leader.set_data("/restored", b"x"))
-    log = [*first, later]
-    assert check(write_parts(tmp_path / "no snapshot", leader, *[(0, log)] * 3)).verdict == "incomplete"
-    plan = check(write_parts(tmp_path / "snapshot", leader, (0, log), (0, log), (first[-1], log))).plan
-    assert (
-        f"gives up the tree that clients saw from zxid {later:#x}" in dict(list_plan_fields(plan))["Keep 1"]
-    )
+    result = check(write_parts(tmp_path, leader, *[(0, [*first, later])] * 3))
+    assert (result.verdict, result.plan.procedure, result.plan.choices) == ("incomplete", None, ())
 
 
 @pytest.mark.slow
