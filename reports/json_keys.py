@@ -151,7 +151,7 @@ EXPANSION: Keys = ("options", "steps", "replaced")
 DIVERGENCE: Keys = ("said", "scope", "trace", "seed", "is_shortest")
 CONFORMANCE_RESULT: Keys = (
     *("by", "asked", "runs", "steps", "taken", "untried"),
-    *("differences", "unsteady", "failed", "is_interrupted", "idle_steps", "redrawn"),
+    *("differences", "unsteady", "failed", "is_interrupted", "idle_steps", "redrawn", "stopped_early"),
 )
 
 # conformance/builds/

@@ -29,9 +29,10 @@ def summarize_conformance(result: ConformanceResult) -> Summary:
     """Summarize whether the servers behaved like the model in all requested traces."""
     if result.differences:
         verdict, headline = "violates", f"{result.by} diverges from the model"
-    elif result.runs < result.asked or result.unsteady:
+    elif result.runs < result.asked or result.unsteady or result.stopped_early:
         verdict = "incomplete"
-        conforming = f"{result.runs - len(result.unsteady):,} of {format_count(result.asked, 'trace')}"
+        whole = max(0, result.runs - len(result.unsteady) - len(result.stopped_early))
+        conforming = f"{whole:,} of {format_count(result.asked, 'trace')}"
         headline = f"{result.by} matched the model in {conforming}"
     else:
         verdict, headline = (
@@ -58,7 +59,10 @@ def describe_comparison() -> tuple[Field, Field]:
     """Return what a replay on Apache ZooKeeper compares, and what it cannot confirm."""
     return (
         Field("Compared", f"after every step, {join_with_and(COMPARED)}"),
-        Field("Not covered", f"{join_with_and(DICTATED)} (dictated by the harness)"),
+        Field(
+            "Not covered",
+            f"{join_with_and(DICTATED)} (dictated by the harness); packet fields that change no compared state",
+        ),
     )
 
 
@@ -68,6 +72,8 @@ def _list_caveats(result: ConformanceResult) -> Iterator[Field]:
         yield Field("Warning", f"interrupted after {result.runs:,} of {format_count(result.asked, 'trace')}")
     for message in result.unsteady:
         yield Field("Warning", f"a divergence was not confirmed by a second replay ({message})")
+    for reason in result.stopped_early:
+        yield Field("Warning", f"the stored trace stops early in the current model: {reason}")
     for reason in dict.fromkeys(result.failed):
         yield Field("Warning", f"a trace could not be replayed on this machine ({reason})")
     if any(not divergence.is_shortest for divergence in result.differences):

@@ -25,7 +25,7 @@ COMPARED = (
     "configurations",
     "lastProcessedZxid",
     "committedLog",
-    "a leader's outstanding proposals and queued packets",
+    "a leader's outstanding proposals and number of queued packets",
 )
 # Decisions that the harness makes for the servers (`apache.steps`), so that agreement does not confirm them.
 DICTATED = (
@@ -33,6 +33,8 @@ DICTATED = (
     "when a connection times out",
     "when finalizeWait ends",
     "which votes arrive in a one-step election",
+    "election rounds",
+    "the size of log batches",
     "whether a leader's log is small enough to send",
 )
 
@@ -129,3 +131,5 @@ class ConformanceResult:
     idle_steps: int = 0
     # For each run that was drawn again: the known deviation that it entered.
     redrawn: tuple[str, ...] = ()
+    # For each stored run of which only the start was replayed: why the model cannot take its next step.
+    stopped_early: tuple[str, ...] = ()

@@ -1,5 +1,6 @@
 """Apache's servers agree with a trace of their own model, and reject wrong models."""
 
+import json
 from contextlib import nullcontext
 
 import pytest
@@ -9,7 +10,9 @@ from tests.conformance.suite.branches import intercept
 from tests.conformance.suite.power import follow_inverted, follow_with_switches
 from tests.conformance.suite.stored import list_traces, load_run
 from tests.real.jars import CHECKSUMS, find_builds, require_build
+from zabcheck.cli.main import main
 from zabcheck.conformance.apache.replay import replay_on_apache
+from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.conformance.divergence import DivergenceKind as Kind
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 
@@ -23,6 +26,23 @@ def load(trace, release):
 @pytest.mark.parametrize("release", sorted(CHECKSUMS))
 def test_a_diff_agrees(release):
     assert replay(list_traces(release)["diff"], release, require_build(release)) == ""
+
+
+def test_a_trace_that_the_model_cannot_follow_does_not_conform(tmp_path, capsys):
+    report = json.loads(list_traces("3.9.6")["diff"].read_text())
+    del report["differences"][0]["trace"]["steps"][0]
+    (path := tmp_path / "cut.json").write_text(json.dumps(report))
+    assert main(["replay", str(path), "--on", "apache", "--jars", str(require_build("3.9.6"))]) == 3
+    assert "the stored trace stops early" in capsys.readouterr().out
+
+
+def test_servers_reject_a_process_exit_of_the_model(tmp_path, monkeypatch):
+    run = load("restarted-leader", "3.9.6")
+    crashes = [step.instance.name for step in run.path].index("crash")
+    monkeypatch.setattr(StepExecutor, "crash", lambda *_: None)  # the server runs on
+    monkeypatch.setattr("zabcheck.conformance.apache.replay.CONVERGENCE_TIMEOUT", 3)
+    result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, require_build("3.9.6"))
+    assert (result.divergence and result.divergence.kind, result.steps) == (Kind.ROLE, crashes)
 
 
 @pytest.mark.long_except("3.9.2-3.9.6")

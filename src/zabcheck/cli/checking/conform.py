@@ -131,6 +131,7 @@ def run_campaign(
     generate_runs: Callable[[Callable[[], None]], Iterable[tuple[int, ModelRun]]],
     run_count: int,
     source: RandomRunSource | None = None,
+    stopped_early: Sequence[str] = (),
 ) -> int:
     """Replay runs on Apache ZooKeeper, report the divergences, and return the exit status.
 
@@ -139,6 +140,7 @@ def run_campaign(
         generate_runs: yields (seed, run) pairs. It must call its argument often, so that Ctrl-C takes effect.
         run_count: the number of runs that will be generated.
         source: what draws the runs. Without it they are stored runs, which are all replayed and never shrunk.
+        stopped_early: see `ConformanceResult`; ``generate_runs`` fills it.
     """
     with require_kazoo():
         from zabcheck.conformance.apache.campaign import ConformanceCampaign
@@ -160,7 +162,7 @@ def run_campaign(
             generate_runs(lambda: listener(None)), keep_going=keep_going, shrinks=not is_replay
         )
     redraw_status_line("")
-    result = campaign.build_result(run_count, source)
+    result = replace(campaign.build_result(run_count, source), stopped_early=tuple(stopped_early))
     if result.failed and not result.runs:
         raise UsageError(f"cannot run Apache ZooKeeper on this machine: {result.failed[0]}")
     summary = replace(

@@ -219,18 +219,18 @@ def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.
             make_evaluator(divergence.scope, lambda: None), divergence.trace.to_trace(), args.file
         )
 
+    stopped_early: list[str] = []
+
     def generate_runs(poll: Callable[[], None]) -> Iterator[tuple[int, ModelRun]]:
         for divergence in divergences:
             overrides = {"release": args.release} if args.release else {}
             run_evaluator = make_evaluator(divergence.scope | overrides, poll)
             path, states, _, reason = replay_steps(run_evaluator, divergence.trace.to_trace())
             if reason:
-                print_stderr(
-                    f"zabcheck: warning: the stored trace stops early in the current model: {reason}"
-                )
+                stopped_early.append(reason)
             yield divergence.seed, ModelRun(run_evaluator, tuple(path), tuple(states))
 
-    return run_campaign(args, generate_runs, len(divergences))
+    return run_campaign(args, generate_runs, len(divergences), stopped_early=stopped_early)
 
 
 def _suggest_commands(args: argparse.Namespace, *, has_recording: bool) -> Iterator[tuple[str, str]]:

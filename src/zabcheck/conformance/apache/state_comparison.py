@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.conformance.apache.jdwp import JvmExitedError
 from zabcheck.conformance.apache.packets import list_expected_packets, read_queued_packets
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.in_process.writes import get_znode_path
@@ -121,7 +123,11 @@ def _observe_memory(
         yield _Comparison(DivergenceKind.ROLE, me.role, Role.DOWN)
         return
     has_lost_leader = me.connected and me.leader is not None and state.links[sid][me.leader].next_is(End)
-    if me.role is Role.DOWN or has_lost_leader:
+    if me.role is Role.DOWN:
+        with suppress(JvmExitedError):  # the process has exited by itself, as in the model
+            yield _Comparison(DivergenceKind.ROLE, me.role, server.role)
+        return
+    if has_lost_leader:
         return
     yield _Comparison(DivergenceKind.ROLE, me.role, server.role)
     if server.vm.read_field(server.peer, "zkDb.initialized"):
