@@ -47,7 +47,7 @@ def make_counter(*, wraps=False, goal="overflows"):
 def test_a_default_check_keeps_its_bounds_and_marks_the_property(golden):
     result = agree(make_counter(wraps=True), {})
     outcome = result.properties["saturates"]
-    assert (result.verdict, result.bounds, result.vacuous) == ("holds", {"limit": 2}, ())
+    assert (result.verdict, result.bounds, result.vacuous) == ("holds", {"limit": 2}, ("saturates",))
     assert (outcome.vacuous, outcome.coverage_goal.unmet) == (True, {"limit": 4})
     golden("\n".join(result.remarks))
     assert not result.properties["positive"].vacuous
