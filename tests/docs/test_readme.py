@@ -66,7 +66,8 @@ def test_relative_links_resolve() -> None:
         (ROOT, README),
         *((p.parent, p.read_text(encoding="utf-8")) for p in ROOT.glob("docs/**/*.md")),
     ):
-        for target in re.findall(r"\]\((?!http)([^)#]+)", text):
+        prose = re.sub(r"`[^`\n]*`", "", text)  # a TLA+ formula can look like a link
+        for target in re.findall(r"\]\((?!http)([^)#]+)", prose):
             assert (folder / target).exists(), target
 
 

@@ -13,7 +13,7 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
-from zabcheck.traces.disks.equal_records import find_different_record
+from zabcheck.traces.disks.forks import list_different_records
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import Link
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_refuted_links, list_written_zxids
@@ -55,7 +55,7 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
     own = disk.repaired or disk
     for before, after in _list_epoch_changes(own) if own.is_sound else ():
-        related = [each for each in others if not _has_other_record(each, own, after)]
+        related = [each for each in others if _may_have_epoch(each, own, after)]
         if _is_gap(_EpochChange(own, before, after, related)):
             reason = f"version-2: a log or a snapshot before {after:#x} is missing"
             recovery = replace(own.recovery, reason=reason, last_readable=Hex(before), resumes_at=Hex(after))
@@ -65,12 +65,16 @@ def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     return disk
 
 
-def _has_other_record(one: Disk, other: Disk, zxid: int) -> bool:
-    """Return whether two logs have different transactions with this zxid, as they do if its epoch was used twice."""
+def _may_have_epoch(other: Disk, disk: Disk, start: int) -> bool:
+    """Return whether another disk can show where an epoch began. After a restore, it may have another history."""
+    if other is disk:
+        return True
+    # Its earlier transactions are then no evidence, unless the disk also fails a digest.
+    if any(link.before < start < link.after for link in other.links) and not disk.mismatch:
+        return False
     with suppress(UnreadableError):
-        are_logged = one is not other and one.has_record(zxid) and other.has_record(zxid)
-        return are_logged and find_different_record(zxid, zxid, one.runs, other.runs) is not None
-    return False
+        return all(zxid > start for zxid in list_different_records(other, disk))
+    return True
 
 
 def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:

@@ -80,7 +80,11 @@ class ChoiceDescriber:
         """Return whether an ensemble has gone on, or would go on, with ``other`` instead of the writes of ``kept``."""
         later = [each for each in self._ensemble.at_stake if each.current_epoch > kept.current_epoch]
         # After a restore, an epoch with a higher number may have ended before these writes.
-        is_newest = later and all(self._comparer.served_after(kept, each, self._all_copies) for each in later)
+        is_newest = later and all(
+            self._comparer.served_after(kept, each, self._all_copies)
+            or self._comparer.began_after(kept, each)
+            for each in later
+        )
         if other is kept or (is_newest and kept not in self._copies):
             return False
         has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
-from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch
+from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch, make_zxid
 from zabcheck.traces.disks.forks import find_fork, list_different_records, read_time, share_record
 from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
@@ -243,6 +243,13 @@ class HistoryComparer:
         for path in different:
             if path in certain or not (path in changed or may_have_unlogged_change(path)):
                 yield path
+
+    def began_after(self, one: Disk, other: Disk) -> bool:
+        """Return whether the clocks show that the last epoch of one history began after the other had ended."""
+        end = other.covered_or_logged_zxid
+        start_time = read_time(one, make_zxid(get_epoch(one.covered_or_logged_zxid)) + 1)
+        end_time = read_time(other, end) if get_epoch(end) == other.possible_epoch else None
+        return start_time is not None and end_time is not None and start_time > end_time
 
     def served_after(self, one: Disk, other: Disk, copies: Sequence[Disk]) -> bool:
         """Return whether the epochs or the clocks show that one history served later, and neither contradicts that."""
