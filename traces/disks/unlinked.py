@@ -39,31 +39,39 @@ def have_same_beginning(older: Disk, newer: Disk) -> bool:
     )
 
 
-def list_unconfirmed_writes(older: Disk, newer: Disk, *, may_repeat_zxids: bool) -> list[str]:
-    """Return the znodes with a write on the older disk for which the newer one may have used the zxid again.
+def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> list[str]:
+    """Return the persistent znodes with a write on the older disk that the newer one may have lost, and not undone.
 
     The newer disk has all writes up to the last one that both trees show. Its later zxids of an epoch suggest that it
-    has the rest too, but a restored quorum repeats them. So they do not suffice for a znode that is gone, and for no
-    write if other evidence shows that the ensemble ``may_repeat_zxids``.
+    has the rest too, but a restored quorum repeats them. So they do not suffice for a znode that is gone. If other
+    evidence shows that the newer disk ``is_suspect``, they suffice for no write, and any znode may have been lost.
     """
     old, new = older.read_stats(), newer.read_stats()
-    confirmed, _ = max(_list_writes(old) & _list_writes(new), default=(0, 0))
+    confirmed = find_last_common_write(old, new)
 
     def is_passed(zxid: int) -> bool:
         epoch = get_epoch(zxid)
         return zxid <= newer.last_writes.get(epoch, 0) or get_epoch(newer.covered_zxid) == epoch
 
-    def is_gone(path: str) -> bool:
-        return old[path].czxid > confirmed and (path not in new or new[path].czxid != old[path].czxid)
+    def is_unconfirmed(path: str, stat: StatPersisted) -> bool:
+        is_gone = path not in new or new[path].czxid != stat.czxid
+        if stat.mzxid <= confirmed:
+            return is_suspect and is_gone
+        return is_passed(stat.mzxid) and (is_suspect or (is_gone and stat.czxid > confirmed))
 
     return sorted(
         path
         for path, stat in old.items()
-        if confirmed < stat.mzxid <= older.covered_or_logged_zxid
+        if stat.mzxid <= older.covered_or_logged_zxid
         and not stat.ephemeral_owner
-        and is_passed(stat.mzxid)
-        and (may_repeat_zxids or is_gone(path))
+        and is_unconfirmed(path, stat)
     )
+
+
+def find_last_common_write(one: Mapping[str, StatPersisted], other: Mapping[str, StatPersisted]) -> int:
+    """Return the last zxid that two trees show with the same time, or 0."""
+    zxid, _ = max(_list_writes(one) & _list_writes(other), default=(0, 0))
+    return zxid
 
 
 def _list_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int]]:

@@ -78,6 +78,7 @@ class DiskState(Struct, frozen=True):
     sync: SyncReceived | None = None  # in the current role
     is_logging: bool = False  # it has begun to serve in that role
     has_failed_write: bool = False  # in this process
+    has_logged_mismatch: bool = False  # of digests, in any process
     has_unsaved_restore: bool = False  # this process has no snapshot of the admin command ``restore``
     may_have_more: bool = True  # than `last_zxid`, because it had a role after its last vote
     election_zxid: int | None = None  # at the start of the current election, if the log shows that
@@ -204,6 +205,8 @@ def _on_warned(disk: DiskState, event: Warned) -> DiskState:
 
 
 def _on_alarm(disk: DiskState, event: Alarm) -> DiskState:
+    if event.what == "digest mismatch":
+        return replace(disk, has_logged_mismatch=True)
     if event.what == "database restored":
         return replace(disk, has_unsaved_restore=True)
     if event.what == "invalid snapshot":

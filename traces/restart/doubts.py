@@ -43,12 +43,13 @@ def compare_logs(disks: Sequence[Disk]) -> Iterator[Doubt]:
 class TreeComparer:
     """Compares the trees of disks. It reuses a comparison for the same files or, if they agree, for some of them."""
 
-    def __init__(
-        self, found: Iterable[Disk], known: ReplicaComparison | None, *, was_disk_lost: bool
-    ) -> None:
-        """``known`` is the comparison of all disks as they were found, if it has been made."""
+    def __init__(self, found: Iterable[Disk], known: ReplicaComparison | None, *, shows_damage: bool) -> None:
+        """``known`` is the comparison of all disks as they were found, if it has been made.
+
+        ``shows_damage`` is whether the servers' logs show a lost disk or a wrong tree.
+        """
         self._may_precede = cache(may_precede)
-        self._has_reversed_times, self._was_disk_lost = cache(has_reversed_times), was_disk_lost
+        self._has_reversed_times, self._shows_damage = cache(has_reversed_times), shows_damage
         self._list_unconfirmed = cache(self._compute_unconfirmed)
         # By the ids and files of the disks.
         self._results = {self._identify(self.number(found)): known} if known else {}
@@ -134,8 +135,8 @@ class TreeComparer:
         return sorted({*list_missed_writes(older, newer), *self._list_unconfirmed(older, newer)})
 
     def _compute_unconfirmed(self, older: Disk, newer: Disk) -> list[str]:
-        may_repeat_zxids = self._was_disk_lost or self._has_reversed_times(older, newer)
-        return list_unconfirmed_writes(older, newer, may_repeat_zxids=may_repeat_zxids)
+        is_suspect = self._shows_damage or self._has_reversed_times(older, newer)
+        return list_unconfirmed_writes(older, newer, is_suspect=is_suspect)
 
     def check(self, disks: Sequence[Disk], *, is_strict: bool = False) -> Iterator[Doubt]:
         """Yield a doubt unless the comparison finishes without a difference, and the skipped disks fit the newest.

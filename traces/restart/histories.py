@@ -11,7 +11,7 @@ from zabcheck.formats.transactions import decode_txn, get_type_name, list_change
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch, make_zxid
 from zabcheck.traces.disks.forks import find_fork, list_different_records, read_time, share_record
 from zabcheck.traces.disks.replay_plan import select_epoch_links
-from zabcheck.traces.disks.unlinked import have_same_beginning, list_missed_writes
+from zabcheck.traces.disks.unlinked import find_last_common_write, have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.restart.ranges import Ranges, Span
@@ -172,12 +172,14 @@ class HistoryComparer:
             self._select_lacking(holder, other, own, others),
         )
         doubtful: dict[str, None] = {}
+        # A log that a SNAP has bridged can misplace the end of an epoch.
+        confirmed = find_last_common_write(own, others)
         for txn in part.read():
             is_request = get_type_name(txn.type) not in EXPIRIES
             if is_request and (paths := [*list_changed_paths(txn.effective_operations)]):
                 if not is_applied(txn.zxid):
                     writes.is_complete = False
-                elif is_lacking(txn.zxid):
+                elif txn.zxid > confirmed and is_lacking(txn.zxid):
                     writes.logged.add((txn.time, txn.zxid))
                     changed |= dict.fromkeys(paths)
                 else:

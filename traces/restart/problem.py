@@ -92,7 +92,10 @@ class StoppedEnsemble:
         # The paths in a redacted comparison do not fit the files.
         trees = None if trees and trees.differences and isinstance(recording, RedactedRecording) else trees
         self.epochs = Epochs(recording, histories)
-        self.trees = TreeComparer(found.values(), trees, was_disk_lost=self.epochs.was_disk_lost)
+        has_mismatch = any(each.disk.has_logged_mismatch for each in histories.values())
+        self.trees = TreeComparer(
+            found.values(), trees, shows_damage=self.epochs.was_disk_lost or has_mismatch
+        )
         self.replicas = self.trees.compare(found.values())
         found = mark_gaps(found, self.replicas)
         marked = self.trees.mark_incomplete(found.values(), what_if)

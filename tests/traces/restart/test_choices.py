@@ -209,6 +209,19 @@ def test_an_overwritten_write_needs_a_choice_only_if_the_logs_show_a_lost_disk(t
 
 
 @pytest.mark.slow
+def test_a_missing_znode_is_not_taken_for_deleted_if_the_logs_show_a_lost_disk(tmp_path):
+    first = create_nodes(leader := Leader(), "/gone", "/kept")
+    leader.commit(leader.delete("/gone"))
+    later = create_nodes(leader, "/b", "/c")
+    write_parts(tmp_path, leader, (later[0], later), (later[0], later), (0, first))
+    assert check(tmp_path).verdict == "holds"
+    for sid, log in emptied().items():
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    choices = index_choices(tmp_path)
+    assert {each.loss.given_up.other_paths for name, each in choices.items() if name != "3"} == {("/gone",)}
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("change", [("set_data", "/a", b"new"), ("set_acl", "/a", 1)], ids=["set", "acl"])
 def test_a_lower_zxid_with_a_later_time_is_another_history(change, tmp_path):
     first = create_nodes(leader := Leader(), "/a")
