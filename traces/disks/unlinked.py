@@ -42,9 +42,10 @@ def have_same_beginning(older: Disk, newer: Disk) -> bool:
 def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> list[str]:
     """Return the persistent znodes with a write on the older disk that the newer one may have lost, and not undone.
 
-    The newer disk has all writes up to the last one that both trees show. Its later zxids of an epoch suggest that it
-    has the rest too, but a restored quorum repeats them. So they do not suffice for a znode that is gone. If other
-    evidence shows that the newer disk ``is_suspect``, they suffice for no write, and any znode may have been lost.
+    The newer history has all writes up to the last one that both trees show. Its later zxids of an epoch suggest that
+    it has the rest too, but a restored quorum repeats them. And no Stat tells a lost znode from a deleted one. So a
+    missing znode counts, unless it is a confirmed one of a copy, which no start touches. If other evidence shows that
+    the newer disk ``is_suspect``, every missing znode and every later write counts.
     """
     old, new = older.read_stats(), newer.read_stats()
     confirmed = find_last_common_write(old, new)
@@ -54,10 +55,11 @@ def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> li
         return zxid <= newer.last_writes.get(epoch, 0) or get_epoch(newer.covered_zxid) == epoch
 
     def is_unconfirmed(path: str, stat: StatPersisted) -> bool:
-        is_gone = path not in new or new[path].czxid != stat.czxid
+        is_missing = path not in new or new[path].czxid != stat.czxid
+        is_at_risk = is_missing and (is_suspect or older.is_as_found or stat.czxid > confirmed)
         if stat.mzxid <= confirmed:
-            return is_suspect and is_gone
-        return is_passed(stat.mzxid) and (is_suspect or (is_gone and stat.czxid > confirmed))
+            return is_at_risk
+        return is_passed(stat.mzxid) and (is_at_risk or is_suspect)
 
     return sorted(
         path

@@ -209,16 +209,18 @@ def test_an_overwritten_write_needs_a_choice_only_if_the_logs_show_a_lost_disk(t
 
 
 @pytest.mark.slow
-def test_a_missing_znode_is_not_taken_for_deleted_if_the_logs_show_a_lost_disk(tmp_path):
+def test_a_missing_znode_is_taken_for_deleted_only_in_a_copy_and_without_signs_of_damage(tmp_path):
     first = create_nodes(leader := Leader(), "/gone", "/kept")
     leader.commit(leader.delete("/gone"))
     later = create_nodes(leader, "/b", "/c")
     write_parts(tmp_path, leader, (later[0], later), (later[0], later), (0, first))
+    assert index_choices(tmp_path)["1"].loss.given_up.other_paths == ("/gone",)
+    (tmp_path / "s3/version-2").rename(tmp_path / "s3/version-2.bak")
+    shutil.copytree(tmp_path / "s1/version-2", tmp_path / "s3/version-2")
     assert check(tmp_path).verdict == "holds"
     for sid, log in emptied().items():
         (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
-    choices = index_choices(tmp_path)
-    assert {each.loss.given_up.other_paths for name, each in choices.items() if name != "3"} == {("/gone",)}
+    assert "3:version-2.bak" in index_choices(tmp_path)
 
 
 @pytest.mark.slow
