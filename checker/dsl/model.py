@@ -116,6 +116,8 @@ class Model(Generic[C]):
         """The model from which this one differs only in the properties that it checks by default."""
         self.guarantees: dict[str, str] = {}
         """The properties that a passing result lists first, each with its claim."""
+        self.unused_properties: tuple[str, ...] = ()
+        """The predefined properties for which the user's code has no use, so that they may be vacuous."""
         self.spare_bounds_note = ""
         """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
         self.expects_unfired_transitions = False

@@ -99,7 +99,8 @@ def describe_coverage(problem: Problem, stats: SearchStats, prop: Property) -> C
 
 def list_main_guarantees(model: Model[Any]) -> Collection[str]:
     """Return the guarantees that a model declares, directly or by labels. If it declares none, all properties count."""
-    return model.guarantees or model.glossary.labels.keys() & model.properties.keys() or model.properties
+    declared = model.guarantees or model.glossary.labels.keys() & model.properties.keys()
+    return declared or model.properties.keys() - model.unused_properties
 
 
 def select_prominent(result: CheckResult, main: Container[str], chosen: Collection[str]) -> tuple[str, ...]:

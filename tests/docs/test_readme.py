@@ -66,8 +66,7 @@ def test_relative_links_resolve() -> None:
         (ROOT, README),
         *((p.parent, p.read_text(encoding="utf-8")) for p in ROOT.glob("docs/**/*.md")),
     ):
-        prose = re.sub(r"`[^`\n]*`", "", text)  # a TLA+ formula can look like a link
-        for target in re.findall(r"\]\((?!http)([^)#]+)", prose):
+        for target in re.findall(r"\]\((?!http)([^)#]+)", text):
             assert (folder / target).exists(), target
 
 

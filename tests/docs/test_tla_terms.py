@@ -157,7 +157,7 @@ def test_eventually_means_infinitely_often(check, action, verdict):
     assert check(model).verdict == verdict
 
 
-@row("`P ~> Q`", r"`[](P /\ [][~Fault]_vars => <>Q)`", "No fairness, and the assumption `<>[][~Fault]_vars`")
+@row("`P ~> Q`", r"`[] (P /\ [][~Fault]_vars => <>Q)`", "No fairness, and the assumption `<>[][~Fault]_vars`")
 @pytest.mark.parametrize("kind", ["fault", "intervention"])
 @pytest.mark.parametrize(
     ("actions", "faults", "leads_to", "when"),

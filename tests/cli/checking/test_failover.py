@@ -226,12 +226,12 @@ model.invariant(name="bounded", exercised_by="large")(lambda s: s.count < 7)
 
 
 @pytest.mark.slow
-def test_a_pass_is_vacuous_if_no_property_is_exercised(zabcheck):
+def test_a_pass_without_guarantees_is_vacuous_if_any_property_is(zabcheck):
     exercised = 'model.invariant(name="natural")(lambda s: s.count >= 0)\n'
-    for name, more, vacuous in (("alone.py", "", ["bounded"]), ("beside.py", exercised, [])):
+    for name, more in (("alone.py", ""), ("beside.py", exercised)):
         Path(name).write_text(VACUOUS_MODEL + more, encoding="utf-8")
         assert zabcheck("check", name, "--json", "r.json").status == 0
-        assert read_json("r.json")["vacuous"] == vacuous
+        assert read_json("r.json")["vacuous"] == ["bounded"]
 
 
 @pytest.mark.slow

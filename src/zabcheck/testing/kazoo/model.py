@@ -203,6 +203,7 @@ def _declare_transitions(model: Model[Any]) -> None:
 
 def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[], Tree]) -> None:
     has_blocks = references_exclusive(work)
+    model.unused_properties = () if has_blocks else ("MutualExclusion",)
     model.invariant(over=list_client_pairs, name="MutualExclusion", idle=NEVER_EXCLUSIVE * has_blocks)(
         is_mutually_exclusive
     )
