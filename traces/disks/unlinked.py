@@ -71,14 +71,17 @@ def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> li
 
 
 def find_last_common_write(one: Mapping[str, StatPersisted], other: Mapping[str, StatPersisted]) -> int:
-    """Return the last zxid that two trees show with the same time, or 0."""
-    zxid, _ = max(_list_writes(one) & _list_writes(other), default=(0, 0))
-    return zxid
+    """Return the last zxid that two trees show with the same time and znode, or 0."""
+    return max((zxid for zxid, *_ in _list_writes(one) & _list_writes(other)), default=0)
 
 
-def _list_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int]]:
-    """Return the zxid and the time of each transaction that a tree shows."""
-    return {each for stat in stats.values() for each in ((stat.czxid, stat.ctime), (stat.mzxid, stat.mtime))}
+def _list_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int, str]]:
+    """Return the zxid, the time and the znode of each write that a tree shows."""
+    return {
+        (*each, path)
+        for path, stat in stats.items()
+        for each in ((stat.czxid, stat.ctime), (stat.mzxid, stat.mtime))
+    }
 
 
 def _list_creations(older: Disk, newer: Disk) -> Iterator[set[tuple[int, int, str]]]:

@@ -33,7 +33,10 @@ class LossLines:
             yield from report("unnamed loss", exclude(lost, self.loss["ranges"]))
         # A history also has the transactions of a lost log, which nobody has supplied.
         possible = unite(each.history for each in self.oracle.images) - self.leader.loaded
-        yield from self.check_writes("given_up", lost, possible)
+        # The line names a delete that no log has as a znode that another tree lacks.
+        extra = self.loss.get("extra_paths", ())
+        named = {txn for txn in lost - self.oracle.logged if self.truth.paths.get(txn) in extra}
+        yield from self.check_writes("given_up", lost - named, possible)
 
     def check_brought_back(self):
         oracle = self.oracle
