@@ -81,7 +81,7 @@ def run_with_reports(zabcheck: Callable[..., Outcome], tmp_path: Path) -> Callab
         (("check", "zab", *TINY, "--ghosts", "0", "--transactions", "2"), 0, "holds"),
         (("check", "zab", *TINY, "--max-states", "2"), 3, "incomplete"),
         (("check", "zookeeper", "--bug", "ZOOKEEPER-1419"), 1, "violated"),
-        (("simulate", "zab", "--walks", "3", "--seed", "1"), 3, "incomplete"),
+        (("simulate", "two-phase-commit", "--walks", "30", "--seed", "1"), 3, "incomplete"),
         (("validate", RECORDING), 0, "conforms"),
         (("validate", RECORDING, "--max-memory", "1M"), 3, "inconclusive"),
     ],

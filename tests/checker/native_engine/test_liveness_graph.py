@@ -155,7 +155,7 @@ def graph_attempts(monkeypatch):
     attempts, create_graph = [], _core.Graph
 
     def record_attempt(*arguments):
-        attempts.append(arguments[-1])
+        attempts.append(arguments[-2])
         return create_graph(*arguments)
 
     monkeypatch.setattr(_core, "Graph", record_attempt)
