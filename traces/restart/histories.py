@@ -265,7 +265,7 @@ class HistoryComparer:
             return (
                 is_established
                 and self.are_related(later, earlier)
-                and self._find_own_part(earlier, later).last_common > 0  # empty servers count epochs anew
+                and self._find_own_part(earlier, later).last_common > 0  # empty servers restart at epoch 1
                 and not self._may_hide_fork(later, earlier)
             )
 
