@@ -11,7 +11,6 @@ import ast
 import os
 import sys
 import threading
-from collections import Counter
 from contextlib import contextmanager, suppress
 from functools import cached_property, lru_cache
 from importlib.machinery import PathFinder, SourceFileLoader
@@ -209,24 +208,25 @@ class ModelImports:
 
     def _list_shadowed(self, directories: Sequence[str]) -> Iterator[tuple[str, Path, Path]]:
         """Yield each name that has a file in the directories but was loaded from another, with both files."""
-        present = _count_top_names(directories)
+        by_top_name = _group_by_top_name(directories)
         for name, module in list(sys.modules.items()):
-            if _get_top_name(name) in present:
-                own, loaded = _locate(name, directories), _get_file(module)
+            if candidates := by_top_name.get(_get_top_name(name)):
+                own, loaded = _locate(name, candidates), _get_file(module)
                 # A module without a file is a stub that the program has put there.
                 if own and loaded and not _is_same_file(own, loaded):
                     yield name, own, loaded
 
     def _list_misdirected(self, directories: Sequence[str]) -> Iterator[tuple[str, Path, Path]]:
         """Like `_list_shadowed`, for the modules that are not loaded yet, such as those that a transition imports."""
-        repeated = {name for name, count in _count_top_names(directories).items() if count > 1}
+        repeated = {name: each for name, each in _group_by_top_name(directories).items() if len(each) > 1}
         if not repeated:  # spares the parsing of the model's modules
             return
-        path = [*self._directories, *sys.path] if self._is_active else sys.path
-        for name in sorted((repeated | self._imported_names) - sys.modules.keys()):
+        entries = [*self._directories, *sys.path] if self._is_active else sys.path
+        on_path = _group_by_top_name(entry for entry in entries if isinstance(entry, str))
+        for name in sorted((repeated.keys() | self._imported_names) - sys.modules.keys()):
             is_in_loaded_package = _get_file(sys.modules.get(name.rpartition(".")[0])) is not None
-            if _get_top_name(name) in repeated and not is_in_loaded_package:
-                own, found = _locate(name, directories), _locate(name, path)
+            if (top := _get_top_name(name)) in repeated and not is_in_loaded_package:
+                own, found = _locate(name, repeated[top]), _locate(name, on_path.get(top, ()))
                 if own and found and not _is_same_file(own, found):
                     yield name, own, found
 
@@ -339,14 +339,17 @@ def _sort_path_by_distance(file: Path) -> list[str]:
     return list(map(str, directories))
 
 
-def _count_top_names(directories: Iterable[str]) -> Counter[str]:
-    """Return, for each name that a user's module or package may have, the number of directories that have it."""
-    return Counter(
-        name
-        for directory in set(map(os.path.realpath, directories))
-        for name in {entry.removesuffix(".py") for entry in _list_directory(directory)}
-        if name.isidentifier() and not name.startswith("__") and not _is_reserved(name)
-    )
+def _group_by_top_name(directories: Iterable[str]) -> dict[str, list[str]]:
+    """Return, for each name that a user's module or package may have, the directories that have it, in order."""
+    groups: dict[str, list[str]] = {}
+    distinct: dict[str, str] = {}
+    for directory in directories:
+        distinct.setdefault(os.path.realpath(directory), directory)
+    for directory in distinct.values():
+        for name in {entry.removesuffix(".py") for entry in _list_directory(directory)}:
+            if name.isidentifier() and not name.startswith("__") and not _is_reserved(name):
+                groups.setdefault(name, []).append(directory)
+    return groups
 
 
 def _list_directory(directory: str) -> list[str]:
