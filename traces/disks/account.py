@@ -7,14 +7,14 @@ from array import array
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from itertools import dropwhile
+from itertools import dropwhile, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, EPOCH_FILES
 from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.zxids import find_snapshot_start, get_epoch, make_zxid, select_last_epoch
+from zabcheck.formats.zxids import find_snapshot_start, get_counter, get_epoch, make_zxid, select_last_epoch
 from zabcheck.traces.disks.autopurge import add_purge
 from zabcheck.traces.disks.directory_loads import open_directory
 from zabcheck.traces.disks.log_tails import LogTail
@@ -156,6 +156,15 @@ class Disk:
 
     def has_record(self, zxid: int) -> bool:
         return any(run.first <= zxid <= run.last for run in self.runs)
+
+    def has_records_from(self, zxid: int) -> bool:
+        """Return whether the logs have a transaction and all later ones, and not only a SNAP of some."""
+        ends = (zxid, self.covered_zxid, *(link.before for link in self.links))
+        later = [run for run in self.runs if run.last >= zxid]
+        skips_records = any(
+            run.first > earlier.last + 1 and get_counter(run.first) > 1 for earlier, run in pairwise(later)
+        )
+        return not skips_records and all(self.has_record(end) for end in ends if end >= zxid)
 
     def add_damage(self, lost: LoadFaults) -> Disk:
         recovery = replace(self.recovery, damage=self.recovery.damage | lost)

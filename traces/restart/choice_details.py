@@ -52,6 +52,9 @@ class ChoiceDescriber:
             brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
         rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()
+        is_difference_named = given_up.logged or given_up.all_paths or brought_back.all_paths or extra
+        if choice.loss.is_other_history and not is_difference_named:
+            given_up.is_complete = False
         loss = replace(
             choice.loss,
             paths=self._redact(given_up.all_paths),

@@ -136,7 +136,7 @@ class TreeComparer:
 
     def _compute_unconfirmed(self, older: Disk, newer: Disk) -> list[str]:
         end = older.covered_or_logged_zxid
-        if older.has_record(end) and newer.has_record(end):  # the newer logs show what became of each znode
+        if older.has_record(end) and newer.has_records_from(end):  # they show what became of each znode
             return []
         is_suspect = self._shows_damage or self._has_reversed_times(older, newer)
         return list_unconfirmed_writes(older, newer, is_suspect=is_suspect)

@@ -452,3 +452,15 @@ def test_a_choice_names_another_history_if_only_a_disk_that_it_keeps_shows_that(
             (path / name).write_text("2")
     plan = check(tmp_path).plan
     assert (plan.doubts, {each.loss.paths for each in plan.choices}) == ((), {("/b", "/b/c"), ("/d",)})
+
+
+@both
+def test_a_shared_record_does_not_vouch_for_a_later_snap(has_digests, tmp_path):
+    """Server 2 lagged like server 1, and then got a SNAP from a leader whose tree had lost a znode."""
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/lost", "/b")
+    leader.tree = without(leader.tree, "/lost")
+    missed, last = create_nodes(leader, "/c", "/d"), create_nodes(leader, "/e")
+    write_parts(tmp_path, leader, (0, first), (missed[-1], first, last), (missed[-1], last))
+    result = check(tmp_path)
+    assert result.verdict != "holds"
+    assert ("/lost",) in [each.loss.paths for each in result.plan.choices]
