@@ -184,8 +184,15 @@ def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> boo
         for link in disk.links
         if link.after <= combined.last_zxid and link.after in disk.digests.verified_epoch_starts
     ]
-    written = list_written_zxids(combined.build_tree()) if verified else []
-    return not any(has_zxid_between(written, link.before, link.after) for link in verified)
+    if not verified:
+        return True
+    # A delete, or a write that a later one has replaced, leaves no zxid in the tree.
+    applied = (
+        combined.covered_zxid,
+        *(run.last for run in combined.runs if run.last > combined.covered_zxid),
+    )
+    known = sorted({*list_written_zxids(combined.build_tree()), *filter(get_counter, applied)})
+    return not any(has_zxid_between(known, link.before, link.after) for link in verified)
 
 
 def _fails_digest_at_joint(combined: Disk, disks: Sequence[Disk]) -> bool:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
@@ -15,7 +17,7 @@ from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk, DiskReader
     from zabcheck.traces.restart.epochs import Epochs
@@ -25,8 +27,7 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
     """Return the folder of each copy, by the disk that its restore would give."""
     folders: dict[Disk, str] = {}
     for sid in sorted(found.keys() & reader.recording.layouts.keys()):
-        copies = reader.recording.layouts[sid].join_copies().items()
-        own = {reader.read_repaired(sid, files, DiskKind.RESTORED): folder for folder, files in copies}
+        own = dict(_read_folders(reader, found[sid]))
         parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
         if parts and (whole := _put_back(reader, found[sid], parts)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
@@ -38,16 +39,33 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
     return folders
 
 
+def _read_folders(reader: DiskReader, disk: Disk) -> Iterator[tuple[Disk, str]]:
+    """Yield the copies of one server, each with its folder."""
+    layout = reader.recording.layouts[disk.server]
+    read = partial(reader.read_repaired, disk.server, kind=DiskKind.RESTORED)
+    for folder, files in layout.join_copies().items():
+        copy = read(files)
+        parts = {name: part for name, part in layout.copies.items() if {*part} & {*files}}
+        may_be_unrelated = disk.lacks_logs or len({PurePosixPath(name).name for name in parts}) > 1
+        # Joined with a later snapshot, logs that were moved out of a disk would not count.
+        if copy.ends_in_snapshot and may_be_unrelated and len(parts) > 1:
+            yield from ((read(part), name) for name, part in parts.items())
+        else:
+            yield copy, folder
+
+
 def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | None:
     """Return the disk with the logs or snapshots that were moved out of it, unless its server has run without them."""
-    ordered = sorted((disk, *parts), key=lambda each: (each.last_zxid, each is disk))
+    logged = max((run.last for each in (disk, *parts) for run in each.runs), default=0)
+    reached = [each for each in (disk, *parts) if (each.snapshot_end or each.covered_zxid) <= logged]
+    ordered = sorted(dict.fromkeys((disk, *reached)), key=lambda each: (each.last_zxid, each is disk))
     logs = {zxid: log for each in ordered for zxid, log in sort_by_zxid(each.files, "log")}
     epochs = next((each.epoch_files for each in (disk, *reversed(ordered)) if each.epoch_files), [])
     pooled = reader.read(disk.server, [*logs.values(), *epochs], is_changed=True)
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
     if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
         return None
-    bases = (each for each in ordered if each.snapshot and each.snapshot_end <= pooled.last_zxid)
+    bases = (each for each in ordered if each.snapshot and each in reached)
     for base in sorted(bases, key=lambda each: -each.snapshot_zxid):
         snapshots = (file for _, file in sort_by_zxid(base.files, "snapshot"))
         whole = reader.read_repaired(disk.server, [*snapshots, *pooled.files], DiskKind.RESTORED)
