@@ -16,7 +16,7 @@ ROOT_PATTERNS = ("*.md", "docs/**/*.md", "docs/site/*.css")
 LOCAL_LINK = re.compile(r"(\]\(|src=\")(?!\w+:|#)([^)#\s\"]+)")
 # A table cell with the command that opens a walkthrough. `walkthroughs.py` writes its report for the site.
 WALKTHROUGH_COMMAND = re.compile(r"`zabcheck explore ([\w-]+)` \|")
-WALKTHROUGH_PAGE = ROOT / "docs/how-zab-works.md"
+WALKTHROUGH_PAGE = ROOT / "docs/concepts.md"
 # Files with these suffixes get a listing page. Other files are copied unchanged.
 LANGUAGES = {
     ".py": "python",

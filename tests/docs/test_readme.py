@@ -92,5 +92,5 @@ def test_a_picture_is_the_state_of_its_walkthrough(name: str, generated) -> None
 @pytest.mark.slow
 def test_the_site_links_every_walkthrough_to_its_report(tmp_path: Path) -> None:
     runpy.run_path(str(ROOT / "docs/site/pages.py"))["write_pages"](tmp_path)
-    page = (tmp_path / "docs/how-zab-works.md").read_text(encoding="utf-8")
+    page = (tmp_path / "docs/concepts.md").read_text(encoding="utf-8")
     assert set(re.findall(r"\(walkthroughs/([\w-]+)\.html\)", page)) == set(WALKTHROUGHS["SCENARIOS"])
