@@ -2,6 +2,7 @@
 
 One invariant of Zab makes them plausible: a directory loads a prefix of the committed history, followed at most by
 proposals of one epoch that were never committed. Nothing shows that a run produces a given set of directories.
+The committed transactions are of epochs 1 to 3, and epoch 4 was established with them.
 
 The functions only slice tuples, so that a fault in the storage code cannot remove the directories that would expose it.
 """
