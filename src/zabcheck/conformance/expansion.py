@@ -130,6 +130,7 @@ def observe_state(evaluator: Evaluator, values: State, *, hides_election: bool) 
     """Return the values on which the two runs must agree after each original step.
 
     A learner's data is left out while it synchronizes, because DIFF and SNAP change it at different times.
+    With ``hides_election``, so are the roles during election and discovery, because the runs elect with other messages.
     """
     state: ModelState = evaluator.load_proxy(values)
     observed: dict[str, object] = {}

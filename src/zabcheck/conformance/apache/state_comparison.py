@@ -1,4 +1,9 @@
-"""Compares the memory and disk of an Apache ZooKeeper server with its state in the model."""
+"""Compares the memory and disk of an Apache ZooKeeper server with its state in the model.
+
+It compares roles, epochs, transaction logs, newest snapshots, configurations, ``lastProcessedZxid``, the transactions
+in ``committedLog``, and a leader's queued packets and outstanding proposals with their ACKs. With ``--election fine``,
+it also compares the votes.
+"""
 
 from __future__ import annotations
 
