@@ -335,7 +335,11 @@ class Assertion:
     """A named property that is checked in the middle of a step ("during-action check").
 
     Declare it with `Model.assertion` and call `check` in a transition. A failure is reported as a violation in the
-    state that the step leads to. For a step that is disabled after the failure, see `evaluation.assertion_log`.
+    state that the step leads to. The rest of the transition still runs, and a later guard can discard the failure.
+
+    A false `require_bound` keeps the failure, except in a fault or an intervention. The step runs on past the bound to
+    look for a guard; an exception there, or more than ten false bounds, counts as no guard. The trace then shows the
+    step without its effect.
     """
 
     def __init__(self, name: str, sentence: str, source: str = "") -> None:

@@ -29,7 +29,8 @@ def option(
     The value is an integer between ``minimum`` and ``maximum``, or one of ``choices``. ``known`` resolves aliases of
     the choices: it returns the choice and a note, a `Remark` that warns, or ``""``; or it raises `UsageError`. The
     summary of a result lists a ``minor`` option only if it differs from its default. Checkpoints and traces that were
-    stored before the option existed use the value ``formerly``, if it is given, and otherwise the default.
+    stored before the option existed use the value ``formerly``, if it is given, and otherwise the default. A
+    checkpoint that was written with a number between ``formerly`` and the default resumes with that number.
     """
     metadata = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
     return dataclasses.field(default=default, metadata=metadata | {"minor": minor, "formerly": formerly})
