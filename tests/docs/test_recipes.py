@@ -1,4 +1,4 @@
-"""docs/models/recipes.md lists every recipe; its examples and those of docs/guides/kazoo.md run."""
+"""docs/guides/kazoo.md lists every recipe, and its examples run."""
 
 from __future__ import annotations
 
@@ -11,13 +11,12 @@ from zabcheck import Options, check
 from zabcheck.model import RECIPES, shipped
 
 DOCS = Path(__file__).parents[2] / "docs"
-RECIPES_PAGE = (DOCS / "models/recipes.md").read_text(encoding="utf-8")
 KAZOO_PAGE = (DOCS / "guides/kazoo.md").read_text(encoding="utf-8")
 
 
 def test_every_recipe_and_variant_is_listed() -> None:
     """The page describes the recipes and their textbook versions, and links to the reference for their variants."""
-    rows = re.findall(r"^\| `([a-z][a-z-]+)` \| .+ \|(.*)\|$", RECIPES_PAGE, re.MULTILINE)
+    rows = re.findall(r"^\| `([a-z][a-z-]+)` \| .+ \|(.*)\|$", KAZOO_PAGE, re.MULTILINE)
     assert [(name, bool(why.strip())) for name, why in rows] == [
         (name, "as-taught" in shipped(name).variants) for name in RECIPES
     ]
@@ -29,7 +28,7 @@ def test_every_recipe_and_variant_is_listed() -> None:
 
 @pytest.mark.slow
 def test_the_custom_recipe_example_holds(tmp_path: Path) -> None:
-    (code,) = re.findall(r"```python\n(from zabcheck.model.*?)```", RECIPES_PAGE, re.DOTALL)
+    (code,) = re.findall(r"```python\n(from zabcheck.model.*?)```", KAZOO_PAGE, re.DOTALL)
     (tmp_path / "first.py").write_text(code, encoding="utf-8")
     assert check(tmp_path / "first.py").verdict == "holds"
 
