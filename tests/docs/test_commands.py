@@ -56,9 +56,11 @@ FILES = {  # the input files that a page shows, identified by their first charac
     "docs/guides/your-release.md": {"zoo.cfg": "tickTime="},
     "docs/guides/writing-a-model.md": {"majority.py": "# majority.py"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
-    "docs/models/recipes.md": {"first.py": "from zabcheck.model.recipes.requests import"},
-    "docs/guides/histories.md": {"history.edn": "; history.edn"},
-    "docs/guides/kazoo.md": {"my_lock.py": "from zabcheck.testing import exclusive"},
+    "docs/guides/validating-your-service.md": {"history.edn": "; history.edn"},
+    "docs/guides/kazoo.md": {
+        "my_lock.py": "from zabcheck.testing import exclusive",
+        "first.py": "from zabcheck.model.recipes.requests import",
+    },
     "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
 }
 

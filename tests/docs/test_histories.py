@@ -1,4 +1,4 @@
-"""The gate and pytest examples of the guide to histories pass its history, and fail it under the strict model."""
+"""The gate and pytest examples of the section on histories pass its history, and fail it under the strict model."""
 
 import re
 from pathlib import Path
@@ -10,7 +10,8 @@ from zabcheck.cli.main import main
 pytestmark = pytest.mark.slow
 
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/histories.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/guides/validating-your-service.md").read_text(encoding="utf-8")
+_, GUIDE = PAGE.split("\n## Histories\n")
 HISTORY, GATE, TEST = re.findall(r"```(?:clojure|toml|python)\n(.*?)```", GUIDE, re.DOTALL)
 
 

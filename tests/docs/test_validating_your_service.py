@@ -16,7 +16,8 @@ from zabcheck.cli.main import main
 pytestmark = pytest.mark.slow
 
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/validating-your-service.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs/guides/validating-your-service.md").read_text(encoding="utf-8")
+GUIDE, _ = PAGE.split("\n## Histories\n")  # test_histories.py runs the rest
 MODEL, SERVICE, TEST = re.findall(r"```python\n(.*?)```", GUIDE, re.DOTALL)
 (GATE,) = re.findall(r"```toml\n(.*?)```", GUIDE, re.DOTALL)
 
