@@ -27,6 +27,8 @@ def find_overwritten_logs(
 ) -> OverwrittenLogs | None:
     """Return the overwritten logs that lack the time before an undecided leader change.
 
+    Only the changes up to the epoch that the voter first joined count.
+
     ``views`` has the histories of each view, since a server may also append to a second log.
     """
     undecided = [

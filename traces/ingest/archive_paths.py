@@ -1,7 +1,8 @@
 """Reads the path of an archive's member as if the archive were a folder.
 
-``X.tar.gz`` stands for the folder ``X``, and a top folder ``X`` in it is not doubled. These paths only serve to
-recognize folders by name. Results and plans show the stored paths, at which the user finds the files.
+``X.tar.gz`` stands for the folder ``X``, and a top folder ``X`` in it is not doubled. It is never merged with
+another folder. These paths only serve to recognize folders by name. Results and plans show the stored paths, at which
+the user finds the files.
 """
 
 from __future__ import annotations

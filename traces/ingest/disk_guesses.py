@@ -1,7 +1,13 @@
 """Finds each server's layout, and lists the other layouts that are possible if only a guess selects its disk.
 
 A folder's depth or a name such as ``backup`` is a guess. A ``myid`` or the name of the ``dataDir`` is evidence,
-unless it lies in what may be a backup of another folder.
+unless it lies in what may be a backup of another folder. Even a server's only folder is a guess if an empty
+``version-2`` or a lone ``myid`` suggests that it is a copy. So are files that the disk lacks, if they lie in an archive
+within its ``version-2`` or in a second archive such as ``version-2-part2.tgz``. Files in a subfolder, or outside a
+``dataDir`` that its name and ``myid`` identify, count as set aside by an operator.
+
+The recording is validated with each combination of layouts, up to `MAX_READINGS`. A pass needs all of them. So does a
+loss, divergence or violation, unless it shows without the guessed disks.
 """
 
 from __future__ import annotations

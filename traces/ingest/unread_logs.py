@@ -173,7 +173,10 @@ def _find_last_time(logs: Iterable[ServerLog]) -> float:
 
 
 def _describe_unread_end(log: ServerLog) -> str | None:
-    """Return the reason why the end of a file cannot be split into log lines, if there is one."""
+    """Return the reason why the end of a file cannot be split into log lines, if there is one.
+
+    This skips a gzipped log over 2 MiB, and a log over 32 MiB that is archived or in an encoding such as UTF-16.
+    """
     tail = b""
     with suppress(UnreadableError), log.open() as stream:  # reported when the log is parsed
         if log.size is not None and stream.seekable():
