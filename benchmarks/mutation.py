@@ -6,6 +6,9 @@ python benchmarks/mutation.py --seed 7 --mutants 10    # the first 10 mutants of
 
 The exit code is 1 if a survivor has no reason in surviving_mutants.toml. Requires `coverage`, which the development
 environment has.
+
+A mutant is a small change, such as an altered comparison or a removed statement. The suite runs without its random
+walks. The score in docs/accuracy.md is that of seed 73.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ python benchmarks/walk_mutants.py --seed 7 --walks 9000 NAME... # only these mut
 Mutants that edit different lines run together, because most are missed by most walks. A walk that fails is taken again
 with each of them alone, and without any. A mutant is caught if the walk fails only with it. Its time is the number of
 that walk, times the mean CPU time of a walk of the unchanged model.
+
+A language model wrote the 40 mutants and showed the harm of each, without seeing the code of the walks. Half were used
+to tune the walks, and half were held out.
 """
 
 from __future__ import annotations

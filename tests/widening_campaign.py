@@ -3,6 +3,9 @@
     .venv/bin/python -m tests.widening_campaign SEED COUNT RELEASE...
 
 The times are the CPU seconds of a new process that consumes `replay_known_bugs`, with its start-up.
+
+The ensembles have three to nine voters, and the check has its own definition of a quorum. The score in docs/accuracy.md
+is that of the held-out run `911923271 30 3.8.6 3.9.5`.
 """
 
 import sys

@@ -1,6 +1,8 @@
 """Expands random coarse runs, checks each result without the expansion's own comparison, and can replay it.
 
 python -m tests.conformance.expansion_campaign FIRST_SEED COUNT [JARS...]
+
+The score in docs/accuracy.md is that of the held-out run `109001000 70`.
 """
 
 # ruff: noqa: T201 - a script prints its result

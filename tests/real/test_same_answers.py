@@ -1,4 +1,8 @@
-"""For random requests, the reference server responds exactly as Apache ZooKeeper of the same release does."""
+"""For random requests, the reference server responds exactly as Apache ZooKeeper of the same release does.
+
+One client sends valid and invalid requests, and compares the bytes of the responses. The comparison omits the order of
+the ACL entries that the `auth` scheme produces, `check` outside a multi, and TTL modes in a multi.
+"""
 
 from __future__ import annotations
 

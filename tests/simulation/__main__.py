@@ -2,6 +2,35 @@
 
 python -m tests.simulation [--runs N] [--seed FIRST]
 python -m tests.simulation --plan FILE
+
+The unchanged server runs on virtual time, an in-memory network, and a disk that forgets what was not fsynced. Each seed
+determines three or five voters, perhaps an observer, and up to 16 faults:
+
+- Processes: SIGKILL, SIGTERM and pauses, at any system call.
+- Disks: slow fsyncs, a full disk, and power loss, which any subset of the unsynced sectors, sizes and names may
+  survive.
+- Network: partitions in one or both directions, delays, stalls, resets and small buffers.
+- Clients: sessions that move, pause, close or are abandoned; pipelined and racing requests.
+
+A run passes if all of these hold:
+
+- A server's ACKs and epochs are durable when it sends them, and a create is durable on a quorum when a client can see
+  it.
+- All servers apply the same transactions in the same order, from which a sequential specification derives every reply,
+  watch event and data tree.
+- A server stops serving if it no longer hears from its leader, or from a quorum. It exits only for a full disk or a
+  torn log.
+- After the last fault, the ensemble serves again, and keeps its data through a final power loss.
+- `validate` finds that the recording conforms and that committed proposals survive. It may report an outage after many
+  restarts, and may be inconclusive about `ReadsExplained`.
+
+The simulation has no standalone server, reconfiguration, quotas, clock steps, lost disks or corruption of fsynced data.
+Unlike on Linux, the fsync after a failed one always writes the data, and the servers' event files always survive a
+power loss.
+
+The score in docs/accuracy.md is that of `--seed 47489730137`. Nearly all of its runs have a failover, and in about
+half, a quorum loses power. Each bug of blind_mutants.toml got up to 200 fresh seeds. The language model that wrote
+those bugs judged their harm from the code.
 """
 
 import argparse

@@ -1,6 +1,9 @@
 """Drops, repeats and reorders the lines of a recording's logs, as shippers do, and counts the resulting statuses.
 
 Usage: python -m tests.traces.lossy_logs [--seed N] [--trials N] [--change NAME] [--logs-only] FOLDER...
+
+The score in docs/accuracy.md is that of `--logs-only --seed 9900`, on six held-out, healthy recordings of
+`tests.real.diagnosis` (seeds 9909000 plus 6, 7, 15, 18, 25 and 33).
 """
 
 # ruff: noqa: T201 - a script prints its result

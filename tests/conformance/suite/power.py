@@ -1,6 +1,13 @@
 """Estimates which errors of the model a suite exposes, with the unchanged model in place of the servers.
 
 An error is exposed if it disables a step of a trace, raises an exception, or changes a value that the replay compares.
+
+An *inversion* changes the model so that one `if` never has one of its confirmed outcomes. Some inversions change no
+behavior. The estimate is an upper bound: real 3.9.6 servers agreed with an inversion that ends an election's
+`finalizeWait` early, because the harness ends that wait when the model does.
+
+The traces of 3.9.6 expose neither ZOOKEEPER-1277, which needs an exhausted zxid counter, nor ZOOKEEPER-1653, which does
+not change the model of 3.9.6 because ZOOKEEPER-2354 has the same switch.
 """
 
 import argparse

@@ -3,6 +3,13 @@
 python -m tests.model.oracle --first-seed N [--minutes 10] [--seeds N] [--subject NAME] [--revision N]
 
 The subject `mutant` takes walks of `fixed` in a copy of the package that has a stored mutant of the protocol's code.
+
+The oracle lists the proposals, commits, established epochs and deliveries of a walk, which it reads from the servers
+and packets. `sentences` states both guarantees and the Zab paper's ordering properties on that list. If a statement is
+false, the model's property must have failed by that step. The walks cover `fixed`, the releases, the variants, the
+stored mutants and `zab`.
+
+The score in docs/accuracy.md is that of 202 seeds from 9417000.
 """
 
 import argparse

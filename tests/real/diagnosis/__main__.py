@@ -15,6 +15,9 @@ one directory per view and per archive in FOLDER/SEED, and `busy` one per copy.
 The file injected.txt says what was done and when.
 
 The campaign is an oracle, so its truth and visibility rules must not depend on the validator's answers.
+
+`plan` describes the faults of `record`, `score` its targets and measured seeds, and `writes` the clients' load. The
+packages `busy`, `leader_changes` and `random_operator` describe the other campaigns.
 """
 
 from __future__ import annotations

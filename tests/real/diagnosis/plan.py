@@ -1,6 +1,18 @@
 """Chooses an ensemble, its maintenance and its fault from a seed, and runs them.
 
 Every fourth seed has no fault. The others cycle through `FAULTS`, so any 40 consecutive seeds inject each fault once.
+
+The ensemble has three to five voters. As in the other campaigns, the seed also picks the release, `snapCount`, snapshot
+compression, and whether there is an observer or a separate `dataLogDir`. Routine maintenance under load precedes the
+fault. During the fault, the continuous load stops, and clients send only occasional bursts of writes.
+
+- Network: partitions in one or both directions; a blocked port; a proxy that closes connections; an unresolvable host
+  name; a snapshot transfer that exceeds `initLimit`.
+- Processes: SIGSTOP of one or all servers; stopping a minority or a quorum; killing all servers.
+- Configuration: an untrusted or expired certificate; a port in use; an invalid configuration; a standalone server; a
+  duplicate id.
+- Disks: a full disk; a damaged directory; a start without snapshots; a stranded server (`epoch-strands-server`); wiping
+  a majority or all servers.
 """
 
 from __future__ import annotations

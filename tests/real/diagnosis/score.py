@@ -1,4 +1,17 @@
-"""Validates each view of the recorded ensembles, and compares the reported status and causes with the ground truth."""
+"""Validates each view of the recorded ensembles, and compares the reported status and causes with the ground truth.
+
+The expected status follows from the acknowledged writes and from the live servers' roles and trees. It is an outage if
+no quorum serves, or if a running server that is not paused fails to serve. Otherwise it is `healthy`, unless data is
+lost, trees differ, or a stopped server cannot start from its directory.
+
+A fault counts as *named* if `validate` reports its kind and each server at fault. A reported cause counts as *wrong* if
+none of the servers that it blames had that fault. Two causes can leave the same evidence, such as a partition and a
+firewall on the election port. `validate` may then report either.
+
+The scores in docs/accuracy.md are those of 40 held-out seeds from 10900000, on releases from 3.6.4 to 3.9.6. Ten
+ensembles get only maintenance, and each of the others gets a different fault. The main scores are those of the view
+with text logs, disks and saved `srvr` output.
+"""
 
 from __future__ import annotations
 

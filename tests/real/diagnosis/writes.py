@@ -2,6 +2,9 @@
 
 Each burst ends with the create of a *marker*, a child of the root with a unique name that is never changed or deleted.
 A server that lacks an acknowledged marker has therefore lost a transaction, whatever the other requests did.
+
+Concurrent sessions send pipelined bursts of creates, deletes, data and ACL changes and multis. They create ephemeral,
+sequential, container and TTL znodes, and some sessions expire.
 """
 
 from __future__ import annotations

@@ -4,6 +4,13 @@
 
 Each disk draws its loading release from its path, independently of the release that wrote it. The account is the tree
 of an ideal replay, and the znodes that it predicts the release to get wrong. The build runs whatever the account says.
+
+A standalone server must exit if the account predicts an exit. Otherwise, its tree may differ from the predicted tree
+only in znodes that zabcheck warned of, and in their parents. Both trees are read with zabcheck's code, which compares
+data by length and checksum.
+
+The score in docs/accuracy.md is that of the tests' recordings and the copies of `tests.real.diagnosis busy`, with nine
+releases from 3.6.2 to 3.9.6.
 """
 
 import sys

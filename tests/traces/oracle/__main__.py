@@ -1,4 +1,11 @@
-"""Scores `zabcheck validate` on replayed runs of the model, and exits with 1 if it disagrees with the model on any."""
+"""Scores `zabcheck validate` on replayed runs of the model, and exits with 1 if it disagrees with the model on any.
+
+The runs are replayed on reference servers. If a run violates a guarantee, `validate` must report the violation. Even
+with part of the evidence removed, it must not say that the guarantee holds. For a correct run, `validate` must report
+no problem, and must confirm `CommittedSurvives` if a committed transaction reaches a later epoch.
+
+The score in docs/accuracy.md is that of `--first-seed 109001000 --violating 10 --correct 36`.
+"""
 
 from __future__ import annotations
 

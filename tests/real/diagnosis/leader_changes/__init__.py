@@ -1,1 +1,19 @@
-"""Campaigns that score the verdicts at single leader changes: sound failovers, and losses with cut logs."""
+"""Campaigns that score the verdicts at single leader changes: sound failovers, and losses with cut logs.
+
+`fail-over` replaces the leader of a busy ensemble four times: it kills, stops, pauses and partitions the leader, in a
+random order, while a client writes to it. The partition needs root. Even seeds have three voters, and odd seeds have
+five. Each old leader rejoins before the next fault. The test then copies the appended INFO logs and the disks, while
+clients write. It scores an ensemble only if that is intact after the copy, as `busy` defines it.
+
+`lose` records each schedule of `bugs --jars` that loses a write, on the latest installed release that has the bug. It
+copies the servers before and after the crashed ones rejoin. `operate --losing` runs only those plans of the random
+operator that wipe, restore or delete the logs of a majority. In both, the clients observe the loss.
+
+`score-cuts` validates each loss with and without disks. It cuts one server's text log at a time, at each start and at
+the beginning and the end of each election, and drops either the earlier or the later part. It also lets all logs begin
+at the election of each leader. `CommittedSurvives` must never hold at the change that lost the write. It can hold for
+the recording if all logs begin after the loss.
+
+The scores in docs/accuracy.md are those of `fail-over` with seeds 76000 to 76009 on 3.6.4, 3.8.6 and 3.9.6, and of
+`operate --losing` with seeds 74001 to 74057, 74201 and 74204 on 3.8.0, 3.8.6 and 3.9.6.
+"""

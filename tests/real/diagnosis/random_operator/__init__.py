@@ -1,1 +1,26 @@
-"""A random operator: seeded sequences of ordinary actions on real servers, and whether they lost a transaction."""
+"""A random operator: seeded sequences of ordinary actions on real servers, and whether they lost a transaction.
+
+While clients write, it applies random actions to one or more servers: stop, kill, start, wipe, back up, restore, purge,
+delete the transaction logs, and change the server list, by editing it or by `reconfig`. The run continues with writes
+and a failover, even after a loss. With `--restarts`, the only action is a rolling or a full restart.
+
+At the end of a run, the test pauses all servers, and copies their text logs (INFO), configurations and disks. It
+validates this complete copy, and two copies with saved `srvr` output and cut text logs, which begin after the last
+election or at their server's last start.
+
+The test also makes an archive before each action, to see whether that makes up for cut logs. `validate` gets the final
+files and one archive: the last before data was lost, or the first if nothing was lost.
+
+A run has lost data if a serving server applied the creation of a session or a marker (see `writes`), and the live
+leader of a later epoch lacks that transaction. In the following cases, either verdict of `validate` is reasonable, so
+the run is not scored:
+
+- A quorum logged the lost transaction, but no server was seen to apply it. The test sees only markers and lasting
+  sessions.
+- Only an earlier epoch, which still serves, lacks the transaction.
+- No disk has the transaction, and no epoch has followed.
+- No loss was observed, but a leader's state could not be read.
+
+The scores in docs/accuracy.md are those of 80 held-out seeds from 105800, on 3.8.0, 3.8.6 and 3.9.6. Two of these runs
+are not scored, for the first of these reasons.
+"""
