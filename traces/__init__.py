@@ -11,10 +11,12 @@ Terms:
 - A *finding* is a property violation, with the events that show it.
 
 `ingest` finds the files of a recording and `readers` parse them into events. `rule_engine` passes the events to
-`history`, which reconstructs each server's states, and to `rules`, which append findings. `decide` and `incidents`
-derive the verdicts and the status, and `diagnosis` explains them. The entry points are `validate` and, for logs that
-are still being written, `live`. `step_matching` validates recordings of a model's own steps, and `linearizability`
-checks histories against a consistency model.
+`history`, which reconstructs each server's states, and to `rules`, which append findings. `disks` predicts each
+server's next start and compares the data trees. `decide` and `incidents` derive the verdicts and the status.
+`disruptions` and `diagnosis` explain them, and `restart` plans a recovery. docs/development/architecture.md has the
+order of these stages. The entry points are `validate` and, for logs that are still being written, `live`.
+`step_matching` validates recordings of a model's own steps, and `linearizability` checks histories against a
+consistency model.
 
 May import `checker`, `model`, `formats` and msgspec.
 """
