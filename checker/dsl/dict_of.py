@@ -138,6 +138,13 @@ class DictOf(Cell[Items], MutableMapping[K, V]):
 
     Values are immutable, or are records with immutable fields. Records are stored field by field and can be modified
     in place. A reference to a record that is replaced or removed keeps the old values.
+
+    An initially empty dict, a ``Counter``, a ``defaultdict`` and an ``OrderedDict`` also have variable keys. A property
+    must read a ``defaultdict`` with ``get``, because indexing would insert the key.
+
+    Indexing and ``get`` read one entry. Assigning an entry and ``clear`` read nothing. ``in`` and ``del`` read whether
+    the key is present, and the class of its record. ``len`` and iteration read all keys. For a dict with fixed keys,
+    ``len``, ``in``, ``update`` and iteration over the keys read nothing.
     """
 
     __slots__ = ("_entry_cache",)  # not in __dict__, because a copy of the cell must not share it

@@ -76,6 +76,12 @@ NO_GLOSSARY = Glossary()
 class Model(Generic[C]):
     """A protocol: initial states, transitions and properties over a scope.
 
+    If a file defines several models, zabcheck uses the one in the variable ``model``. The file can import the modules
+    beside it.
+
+    To take its servers and quorums from ``--quorum zoo.cfg``, a scope needs the fields ``servers``, ``observers``,
+    ``observer_numbers`` (a tuple) and ``quorum_system`` (a ``zabcheck.model.quorums.QuorumVerifier``, or ``None``).
+
     Args:
         name: the model's name on the command line.
         sentence: a one-sentence description.
@@ -148,7 +154,15 @@ class Model(Generic[C]):
         return preset
 
     def initial(self, function: F) -> F:
-        """Register the function that maps a scope to the initial state, or to several initial states."""
+        """Register the function that maps a scope to the initial state, or to several initial states.
+
+        A *record* is a mutable dataclass in the state. ``s.a.x`` reads only the field ``x``, ``s.nodes[1] = Node()``
+        reads nothing, and copying or comparing records reads the fields involved. As in Python, a local variable still
+        refers to the old record after a step replaces or removes it.
+
+        Values are compared by type and by all attributes, including dataclass fields with ``compare=False``. Python
+        considers ``1`` and ``True`` equal, so a set cannot hold both, although they differ in a state.
+        """
         self._initial = self._log.declare_once("@model.initial", function)
         return function
 
@@ -161,7 +175,15 @@ class Model(Generic[C]):
         return function
 
     def identities(self, function: F) -> F:
-        """Register a function that maps a scope to one set of `Id` values that ``--symmetry`` may permute."""
+        """Register a function that maps a scope to one set of `Id` values that ``--symmetry`` may permute.
+
+        The limit is 720 permutations: six ids in one set, or fewer in several. A small search can be slower with
+        symmetry if a member of a `SetOf` has a dozen permutations, as a message between two of four ids does.
+
+        The result also has the unreduced state count. The initial state may be asymmetric; that count then includes the
+        states that its permutations lead to. A check of deadlocks or liveness rejects a transition that `require_bound`
+        disables for one id and `require` for another.
+        """
         self._identities.append(function)
         return function
 
@@ -213,7 +235,12 @@ class Model(Generic[C]):
         return self._log.expect_use(register)
 
     def flawless(self, function: F) -> F:
-        """Register the function that removes all known bugs from a scope: the baseline for counterexamples."""
+        """Register the function that removes all known bugs from a scope: the baseline for counterexamples.
+
+        By default, the baseline is the scope without variants. The first step of a counterexample that is disabled
+        there, or has another effect, is marked as the cause. If there is none, as when the variant only disables a
+        step, a note gives the cause.
+        """
         self._remove_bugs = self._log.declare_once("@model.flawless", function)
         return function
 
@@ -250,6 +277,8 @@ class Model(Generic[C]):
 
         ``requests`` marks a client's request, and maps a scope to the number of such steps that it allows. A random
         walk gives them a pace of their own, and usually keeps one for the time after the faults.
+
+        To exclude the states that really need an intervention, declare the liveness property with ``when``.
         """
 
         def register(function: F) -> F:
@@ -315,7 +344,12 @@ class Model(Generic[C]):
         return self._log.expect_use(register)
 
     def invariant(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
-        """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``."""
+        """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``.
+
+        For speed, the native engine splits ``all(...)``, ``not any(...)``, ``and``, and a loop that returns ``False``
+        into one condition per item. It cannot split a loop whose iterations share a variable, that first reads all
+        members (as ``sorted`` does), or that follows reads of more than three fields.
+        """
         return self._declare_property(PropertyKind.INVARIANT, **about)
 
     def step_property(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
@@ -456,6 +490,8 @@ class Model(Generic[C]):
 
         A constraint is encoded as a self-loop that is the only enabled transition in those states, so its firing count
         is the number of those states.
+
+        If a constraint cuts off the search and a selected goal is not reached, the result is inconclusive.
         """
         declared = Transition(
             get_default_name(function),
@@ -480,7 +516,10 @@ class Model(Generic[C]):
         needs: Mapping[str, int | str] | None = None,
         harmless: str = "",
     ) -> Callable[[Callable[[C], C]], Callable[[C], C]]:
-        """Register a named variant: a function that transforms a scope so that the model behaves differently."""
+        """Register a named variant: a function that transforms a scope so that the model behaves differently.
+
+        ``caught_by`` names the properties that the variant violates, and ``needs`` gives the bounds that expose it.
+        """
 
         def register(function: Callable[[C], C]) -> Callable[[C], C]:
             self._log.declare_once(f"variant '{name}'", function)

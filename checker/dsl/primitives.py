@@ -59,6 +59,10 @@ def ignored(*names: str) -> Callable[[type[T]], type[T]]:
     """Return a class decorator that excludes record fields, and everything below them, from state comparison.
 
     Steps may assign or add to these fields, and traces show them. Reading one in a guard or property is an error.
+
+    A transition may assign such a field, update it with ``+=``, ``-=`` or ``|=``, or add to a `SetOf` or `Channel` in
+    it, but may not read it otherwise. Prefer ``+=`` and ``send``: after any other write, zabcheck cannot tell whether
+    the step changed anything, and a liveness verdict that depends on the answer is inconclusive.
     """
     return _mark_fields("ignored", names)
 
@@ -134,6 +138,12 @@ def require_bound(condition: object, name: str = "") -> None:
 
     A step that only this guard disables is no deadlock, and a liveness verdict that depends on the guard is
     inconclusive. That result calls the bound ``name``, such as ``"--rounds"``, or else gives the line of this call.
+
+    In a fault or an intervention, it is equivalent to `require`. Both raise an exception, which the model should not
+    catch.
+
+    A liveness property is violated only if no bound disables a step in the counterexample's cycle or last state. For
+    `Model.recoverable`, no bound may disable a step in any state that is reachable from there without faults.
     """
     if not isinstance(condition, bool):
         check_argument(condition, "require_bound")
@@ -373,6 +383,29 @@ class Cell(Generic[T]):
     ``cell.value`` reads the whole value. ``cell.view(f, *args)`` is a projection: the step depends only on
     ``f(value, *args)``. ``cell.apply(f, *args)`` replaces the value by ``f(value, *args)`` without depending on it
     at all. ``f`` must be a pure module-level function. Subclasses give the operations names.
+
+    ``f`` may also be a method of an immutable value. To give a cell's messages arrows in diagrams, override
+    `in_transit`.
+
+    ```python
+    from zabcheck.checker import Cell
+
+
+    def append(items: tuple[str, ...], item: str) -> tuple[str, ...]:
+        return (*items, item)
+
+
+    def last_is(items: tuple[str, ...], item: str) -> bool:
+        return items[-1:] == (item,)
+
+
+    class Journal(Cell[tuple[str, ...]]):
+        def write(self, item: str) -> None:
+            self.apply(append, item)
+
+        def ends_with(self, item: str) -> bool:
+            return self.view(last_is, item)
+    ```
     """
 
     by_member: frozenset[Callable[..., Any]] = frozenset()
@@ -458,7 +491,15 @@ def _contains(items: Collection[object], item: object) -> bool:
 
 
 class Channel(Cell[tuple[T, ...]]):
-    """A FIFO channel. Sending depends on nothing, receiving only on the head, and ``len`` only on the length."""
+    """A FIFO channel. Sending depends on nothing, receiving only on the head, and ``len`` only on the length.
+
+    `clear` reads nothing. `next_is` and `is_empty` read the class of the next message, and `take` also reads the
+    message if it has the given class. ``bool`` and ``in`` read only their result. Iteration, ``==`` and ``value`` read
+    all messages.
+
+    In a diagram, the arrows of ``s.links[1][2]`` connect the lanes of actors 1 and 2. For ``s.inbox[2]``, the other end
+    is the actor of the step that sends or receives the message; if that step has none, no arrow is drawn.
+    """
 
     def __init__(self, value: tuple[T, ...] = ()) -> None:
         super().__init__(value)
@@ -547,7 +588,17 @@ def _filter_members(
 
 
 class SetOf(Cell[frozenset[T]], MutableSet[T]):
-    """A set. Adding and discarding depend on nothing, and a membership test only on that member."""
+    """A set. Adding and discarding depend on nothing, and a membership test only on that member.
+
+    `update` and `clear` read nothing, and ``remove`` and ``isdisjoint`` read the membership of their arguments.
+    `choose` reads the chosen member, and any other with the same hash bucket. ``bool``, ``len`` and ``view`` read only
+    their result; for a large set they read all members, except for ``bool`` in a transition. Iteration, ``==``, ``<=``,
+    ``&`` and ``value`` read all members. The order of iteration is deterministic.
+
+    A note that the search restarts because a set "has outgrown its representation" needs no action.
+
+    Unlike a transition, an invariant may loop over the whole set at little cost.
+    """
 
     by_member = frozenset({_contains, _add_member, _remove_member})
     by_part = frozenset({_filter_members})

@@ -64,6 +64,28 @@ class Process:
 
     The function must be deterministic: no clocks, random numbers or external state.
     ``fault_of`` returns why a yielded request is invalid, or "" if it is valid.
+
+    The generator yields each request and receives the answer, and must have finitely many states. A state field can
+    hold its `Task`. Two tasks are equal if they are at the same point in the code and have the same live variables.
+    With ``Process(poll, (Timeout,))``, the answer ``Answer(error="Timeout")`` raises that exception at the ``yield``.
+
+    ```python
+    from zabcheck.checker import Answer, Process
+
+
+    def poll(attempts: int):
+        for _ in range(attempts):
+            if (yield "ready?"):
+                return "committed"
+        return "aborted"
+
+
+    process = Process(poll)
+    task = process.begin(2)  # the generator's arguments
+    assert task.request == "ready?"
+    task = process.resume(task, Answer(True), 2)
+    assert task.ended and task.request == "committed"
+    ```
     """
 
     _instances: ClassVar[WeakSet[Process]] = WeakSet()

@@ -3,6 +3,10 @@
 Storing the order of every dict would multiply the states of models that ignore it. A dict therefore starts without an
 order, and `order_probe` tests each function that iterates over it. If the order matters, the search restarts and
 stores it.
+
+A command that cannot restart, such as a search with a checkpoint, refuses the model instead. A dict with fixed keys has
+its initial order; if a step assigns the keys in another order, a function that depends on the order is refused. If the
+test only samples the orders, the result says so.
 """
 
 from __future__ import annotations

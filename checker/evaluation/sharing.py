@@ -5,6 +5,9 @@ function modifies a shared object or tests its identity. A search only notes whe
 nearly nothing. If it is, the search is repeated with *tracking*: an extra field then lists the places that hold the
 same object, and `sharing_probe` compares every evaluation with Python's behavior. The first difference ends that
 search, and becomes a warning on the result of the first.
+
+Reading, replacing, removing or moving a shared object causes no warning. The warning fails no test, even under ``-W
+error``. The second search has no checkpoint.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 The first module of a name keeps its place in ``sys.modules``. If a model needs another module of that name, that one is
 *private*: it takes the place only while the model is loaded or checked. All other modules are shared with the calling
 program, so a test can patch them. A command has one model and no calling program, so its model's modules always stay.
+
+If a model cannot be given its own module, it is refused with an error that names both modules.
 """
 
 from __future__ import annotations

@@ -54,7 +54,6 @@ FILES = {  # the input files that a page shows, identified by their first charac
     "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
     "docs/guides/model-checking.md": {"on_disk.py": "# on_disk.py"},
     "docs/guides/your-release.md": {"zoo.cfg": "tickTime="},
-    "docs/guides/writing-a-model.md": {"majority.py": "# majority.py"},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/validating-your-service.md": {"history.edn": "; history.edn"},
     "docs/guides/kazoo.md": {

@@ -1,20 +1,14 @@
-"""The operations in docs/reference/modeling.md have the documented effects and read sets."""
+"""State operations have the effects and read sets that the docstrings of `Model.initial` and the cells give."""
 
 from __future__ import annotations
 
-import re
-import sys
-from pathlib import Path
-from types import ModuleType
-from typing import Any
+from dataclasses import dataclass, field
 
 import pytest
 
+from zabcheck.checker import Channel, SetOf
 from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 from zabcheck.checker.evaluation.state_schema import StateSchema
-
-PAGE = (Path(__file__).parents[2] / "docs/reference/modeling.md").read_text(encoding="utf-8")
-_, OPERATIONS = PAGE.split("\n## State operations\n")
 
 WRITE_ONLY = (
     "s.a.x = 1",
@@ -51,24 +45,41 @@ SINGLE_READS = {
 }
 
 
-@pytest.fixture(scope="module")
-def page() -> Any:
-    module = ModuleType("page")
-    sys.modules["page"] = module
-    for block in re.findall(r"```python\n(.*?)```", OPERATIONS, re.DOTALL):
-        exec(compile(block, "docs/reference/modeling.md", "exec"), vars(module))  # noqa: S102 - this is the test
-    yield module
-    del sys.modules["page"]
+@dataclass
+class Node:
+    x: int = 0
 
 
-def list_reads(page: Any, code: str) -> list[str]:
+@dataclass
+class State:
+    a: Node = field(default_factory=Node)
+    nodes: dict[int, Node] = field(default_factory=lambda: {1: Node(), 2: Node()})
+    flags: dict[int, bool] = field(default_factory=lambda: {1: False, 2: False})
+    log: dict[int, str] = field(default_factory=dict)
+    net: Channel[str] = field(default_factory=Channel)
+    sent: SetOf[str] = field(default_factory=SetOf)
+
+
+def restart(s: State) -> None:
+    old = s.nodes[1]
+    s.nodes[1] = Node()
+    s.nodes[2].x = old.x + 1
+
+
+def broadcast(s: State) -> None:
+    s.sent |= {"b", "a"}
+    for message in s.sent:
+        s.net.send(message)
+
+
+def list_reads(code: str) -> list[str]:
     """Return the names of the fields and projections that a piece of code reads."""
-    state = page.State()
-    schema = StateSchema(state, None, "the page")
+    state = State()
+    schema = StateSchema(state, None, "the example")
     interner = ValueInterner(schema)
     tree = TrackingAccessor(interner)
     tree.begin(interner.intern_state(schema.flatten(state)))
-    exec(code, vars(page), {"s": schema.build_proxy(tree)})  # noqa: S102 - this is the test
+    exec(code, globals(), {"s": schema.build_proxy(tree)})  # noqa: S102 - this is the test
     return [
         interner.projections[slot][1].__name__ if slot in interner.projections else schema.fields[slot].label
         for slot in tree.path[::2]
@@ -76,19 +87,19 @@ def list_reads(page: Any, code: str) -> list[str]:
 
 
 @pytest.mark.parametrize("code", WRITE_ONLY)
-def test_a_write_reads_nothing(page: Any, code: str) -> None:
-    assert list_reads(page, code) == []
+def test_a_write_reads_nothing(code: str) -> None:
+    assert list_reads(code) == []
 
 
 @pytest.mark.parametrize("code", SINGLE_READS)
-def test_a_query_reads_one_field_or_projection(page: Any, code: str) -> None:
-    assert list_reads(page, code) == [SINGLE_READS[code]]
+def test_a_query_reads_one_field_or_projection(code: str) -> None:
+    assert list_reads(code) == [SINGLE_READS[code]]
 
 
-def test_the_example_transitions_have_the_documented_effect(page: Any) -> None:
-    s = page.State()
+def test_the_example_transitions_have_the_documented_effect() -> None:
+    s = State()
     s.nodes[1].x = 3
-    page.restart(s)
+    restart(s)
     assert (s.nodes[1].x, s.nodes[2].x) == (0, 4)
-    page.broadcast(s)
+    broadcast(s)
     assert s.net == ("a", "b")

@@ -1,7 +1,8 @@
-"""The code in the modeling guide and reference runs, and the guide's error messages match the checker's."""
+"""The code in the modeling guide and reference runs, and a faulty model gets the errors that the guide describes."""
 
 from __future__ import annotations
 
+import inspect
 import re
 import sys
 from pathlib import Path
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.docs.test_commands import matches_output
-from zabcheck.checker import Options, check, native_available
+from zabcheck.checker import Cell, Options, Process, check, native_available
 from zabcheck.cli.main import main
 
 if TYPE_CHECKING:
@@ -19,16 +20,27 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).parents[2]
 CHAPTER = (ROOT / "docs/guides/writing-a-model.md").read_text(encoding="utf-8")
-# The rest of the reference defines another state; test_state.py runs it.
-REFERENCE, _ = (
-    (ROOT / "docs/reference/modeling.md").read_text(encoding="utf-8").split("\n## State operations\n")
-)
+REFERENCE = (ROOT / "docs/reference/modeling.md").read_text(encoding="utf-8")
+DOCSTRINGS = "\n".join(inspect.cleandoc(each.__doc__) for each in (Cell, Process))
 MODEL = (ROOT / "model/examples/two_phase_commit.py").read_text(encoding="utf-8")
 EXCERPTS, ADDITIONS, REFERENCE_SNIPPETS = (
-    re.findall(r"```python\n(?!# majority.py)(.*?)```", text, re.DOTALL)  # test_commands.py runs that file
-    for text in (*CHAPTER.split("\n## Extend the model\n"), REFERENCE)
+    re.findall(r"```python\n(.*?)```", text, re.DOTALL)
+    for text in (*CHAPTER.split("\n## Extend the model\n"), REFERENCE + DOCSTRINGS)
 )
-MESSAGES = re.findall(r"```text\n(.*?)```", CHAPTER, re.DOTALL)
+RULE_ERROR = """\
+zabcheck: error: model.py:17: field 'items' cannot hold a mutable list
+hint: use None, bool, int, str, bytes, an enum member, an Id, or a tuple, frozenset or frozen dataclass of these
+"""
+ERROR_WITH_TRACE = """\
+zabcheck: error: model.py:17: transition 'step' raised IndexError: string index out of range
+hint: fix the transition, or the earlier step that made the state wrong
+Trace to the error (3 steps):
+  1  step  n 0 → 1 · items ⟨⟩ → a
+  2  step  n 1 → 2 · items a → b
+  3  step
+…
+"""
+MESSAGES = [RULE_ERROR, ERROR_WITH_TRACE]
 
 HEADER = """\
 from dataclasses import dataclass
@@ -110,7 +122,7 @@ def test_the_custom_cell_example_works(chapter: Any) -> None:
     assert not journal.ends_with("b")
 
 
-def test_the_error_messages_match_the_checker(
+def test_an_error_names_the_line_and_an_exception_has_a_trace(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
