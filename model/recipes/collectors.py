@@ -4,6 +4,10 @@ Each collector has a persistent host node that lists its sources, and a status c
 being ephemeral or by receiving heartbeats. When a collector joins or fails, the coordinator reassigns either all
 sources or as few as possible. The new owner may read its list before the old owner does, so a collector must also lock
 each source by creating an ephemeral node.
+
+The coordinator knows the names of all possible collectors in advance. With heartbeats, ``--unreliable N --heartbeats
+K`` lets N collectors be late or crash until they have sent K heartbeats. From then on, they stay alive and on time. To
+keep that search small with other faults enabled, add ``--crashes 0``.
 """
 
 from __future__ import annotations

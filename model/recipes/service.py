@@ -7,6 +7,18 @@ need no transition, because any client may be arbitrarily slow.
 
 The transitions are `read`, `decide`, `answer`, `wake`, `rest`, `use`, `notice`, `arrive` and `reap`. The faults are
 `lose`, `expire` and `reset`.
+
+After a connection loss, the client reconnects to a server that has at least the state of its last *response*. That
+server may lack a change that a watch event reported. An unanswered write may still take effect until the client is
+back. A watch fires once, and a ``multi`` fires watches in operation order. A connection loss drops all watches, as in
+kazoo; the Java client sets them again. A new session sees all earlier commits, because creating it is a transaction. If
+its first connection breaks before any response, the next server may be further behind.
+
+Tests check random histories of the reference server and of Apache ZooKeeper 3.8.0 against these rules.
+
+A parent numbers its sequential children with a counter of all children ever created. Since ZooKeeper 3.6, the counter
+stops at 2147483647, and further znodes get that same number. If creates are concurrent or in one ``multi``, their
+numbers wrap to -2147483648 instead.
 """
 
 from __future__ import annotations

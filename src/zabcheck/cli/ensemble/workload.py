@@ -1,4 +1,7 @@
-"""``zabcheck run --recipe``: run a recipe with kazoo clients on real servers and validate the client history."""
+"""``zabcheck run --recipe``: run a recipe with kazoo clients on real servers and validate the client history.
+
+The first fault removes the leader, because Zab's guarantees can be checked only across a failover.
+"""
 
 from __future__ import annotations
 

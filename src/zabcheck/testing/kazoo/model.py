@@ -1,6 +1,12 @@
 """Builds a model in which several clients run a user's function ``work(client, me)`` against ZooKeeper.
 
 The names and docstrings of the properties in this module are shown to users.
+
+A crashed client's write in flight may or may not be applied. Its ephemeral znodes remain until its session expires,
+which does not count toward ``--expiries``.
+
+``sys.exit(0)`` acts like ``return``, and any other exit status violates ``NoFailure``. A connection state listener must
+not exit at all. While a listener blocks, its client sends and receives nothing.
 """
 
 from __future__ import annotations
