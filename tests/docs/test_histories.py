@@ -1,4 +1,4 @@
-"""The gate and pytest examples of the section on histories pass its history, and fail it under the strict model."""
+"""A gate file and a pytest marker pass the guide's history, and fail it under the strict model."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,16 @@ pytestmark = pytest.mark.slow
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/validating-your-service.md").read_text(encoding="utf-8")
 _, GUIDE = PAGE.split("\n## Histories\n")
-HISTORY, GATE, TEST = re.findall(r"```(?:clojure|toml|python)\n(.*?)```", GUIDE, re.DOTALL)
+(HISTORY,) = re.findall(r"```clojure\n(.*?)```", GUIDE, re.DOTALL)
+(SETTING,) = re.findall(r"`(consistency = .*?)`", GUIDE)
+GATE = f'[[validate]]\nrecordings = "*.edn"\n{SETTING}\nexpect = "conforms"\n'
+TEST = f"""\
+import pytest
+
+@pytest.mark.recordings("*.edn", {SETTING})
+def test_the_history_is_consistent(recording):
+    recording.conforms()
+"""
 
 
 @pytest.fixture(autouse=True)

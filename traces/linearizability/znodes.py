@@ -3,6 +3,10 @@
 A create is a compare-and-set from ``nil``, a delete writes ``nil``, and the end of a session may delete its ephemeral
 znodes at any time. ZooKeeper's own compare-and-set uses versions. It becomes one on data where the history shows the
 data of the replaced version.
+
+A ``get``, and NoNode from ``get`` or ``exists``, are reads. An unsuccessful write has failed if its ``error`` is absent
+or a rejection, such as BadVersion. After any other error, its outcome is unknown. The check cannot tell an ephemeral
+znode from a later one with the same path and data.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Splits EDN text into values with their positions. The library edn_format scans and parses them."""
+"""Splits EDN text into values with their positions. The library edn_format scans and parses them.
+
+Tags are ignored.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 A trace is a list of states, each a record of variables. A variable or the state's ``#meta`` names the transition
 that led to it. Big integers, tuples, sets and maps are objects with a ``#`` key (Apalache ADR 015).
+
+Against a model, Quint's ``Some(x)`` is read as ``x``.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ Each operation that a trace starts and never completes doubles the states, becau
 performed it. A key is therefore *summarized* after the last logged step that uses it: its items leave the states and
 join one summary, from which a step may read any item that the key has had since, or none. This Cartesian abstraction
 admits every run of the model, and more, so only its failure to match a line is conclusive.
+
+To benefit, a model keeps its pending requests in a dict that starts empty, and selects one with ``over=`` or
+``choose(sorted(s.pending))``. Its transitions do not otherwise read that whole dict, as ``len`` or a loop does, and do
+not share or move a mutable object between fields.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 With a domain, the model's values determine how a logged one is read. Without one, the parameter's annotation does, or
 else the JSON type. The result is always a value that a state field may hold.
+
+Without an annotation, an array becomes a tuple, an object a read-only ``Mapping``, and a whole number an ``int``. The
+annotation ``int`` also converts a string such as ``"1"``. For an enum inside another type, as in ``frozenset[Role]``,
+the log must have the member's value, not its name.
 """
 
 from __future__ import annotations

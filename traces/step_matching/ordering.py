@@ -4,6 +4,10 @@ The lines of a file are in order. Times order the lines of different files, and 
 which every line has a time, as when per-node files were concatenated. The entries of an event file without positions
 are ordered only within each actor's track, and after the initial state in its header. All other orders are possible.
 If the lines have vector clocks, those alone order them.
+
+In an event file, ``position`` is each event's index in the whole run. If any event lacks it, ``seq`` orders the events
+of each actor. A skipped number then stands for one unlogged step. An event of the kind ``missing`` stands for any
+number of unlogged steps.
 """
 
 from __future__ import annotations

@@ -2,6 +2,15 @@
 
 A line *happens before* another if its clock is less: no counter is greater, and one is smaller. The lines are divided
 into tracks in which the clocks ascend, and each line waits for a number of lines of every other track.
+
+Lines of one node with equal clocks keep the order of the file. A clock may also be a string that contains the JSON, and
+a counter that it omits is 0.
+
+If any clock is missing, is malformed, or contradicts an earlier one of its node, file order and ``time`` apply. The
+trace then passes if it matches both in that order and with the well-formed clocks as additional constraints.
+
+The key may also be one of `AMBIGUOUS_CLOCK_KEYS`. If its values do not look like vector clocks, for example because
+they do not advance, the trace is validated with and without them, and is inconclusive if the verdicts differ.
 """
 
 from __future__ import annotations
