@@ -61,6 +61,7 @@ ARCHIVE = FileFormat("archive", 1)
 ARCHIVE_MARKER = "zabcheck-archive.json"
 # In the marker of an incomplete archive: a list of the reasons.
 ARCHIVE_GAPS_KEY = "incomplete"
+# Also in that marker: the servers whose data was read.
 ARCHIVE_READ_KEY = "read_disks"
 # Tests of version 1 state no version, use the fixture `check` and do not request a search.
 GENERATED_TEST = FileFormat("generated test", 2)
