@@ -4,6 +4,9 @@
 they imply. `mutants` checks that the proof can fail. The ``*_refinement`` modules map each step of an executable model
 to steps of this protocol.
 
+z3's budget is in resource units, not in seconds, so a verdict does not depend on the machine's load. Another z3 build
+may count the units differently. Counterexamples are re-evaluated in Python, and an unsafe mutant also has a real trace.
+
 May import the other models, the modelling API and the formula language of `zabcheck.checker.proof`.
 """
 

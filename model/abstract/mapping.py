@@ -1,4 +1,8 @@
-"""Building blocks of the refinement mappings: abstract steps, quorum names and state comparison."""
+"""Building blocks of the refinement mappings: abstract steps, quorum names and state comparison.
+
+After each step of a model, it and abstract Zab must agree on each server's epochs, log and delivered transactions. For
+``zookeeper``, they must also agree on each leader's history and counted ACKs.
+"""
 
 from __future__ import annotations
 

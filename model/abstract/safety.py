@@ -1,5 +1,9 @@
 """The safety properties that the inductive invariant implies, for ensembles of any size.
 
+``CommittedSurvives``: a committed transaction is in the initial history of every later epoch, and every quorum has it
+in some log. ``UncommittedDiscarded``: a transaction that an established epoch omits is in no later history and in no
+log of that epoch's servers, and is never committed.
+
 Step properties are stated with `ensure` in `protocol`: an epoch gets one leader, a zxid is used once, appends go to
 the end of the log, deliveries are in order, and no delivered transaction is truncated.
 """

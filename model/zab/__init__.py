@@ -5,6 +5,16 @@ The protocol is that of the DSN 2011 paper: *discovery* of a new epoch and the m
 steps (f.1.1 is the follower's first step in phase 1, l.1.1 the leader's) or, where the paper has none, the
 specification's action. In one step, one server processes one message. Both ends notice a broken connection at once.
 
+Multi-Paxos decides each position of the log separately, so a new leader can keep its predecessor's second proposal and
+replace the first. ZooKeeper cannot allow that, because the leader computes each transaction from those before it. Zab
+therefore adopts one server's log as a whole, and synchronizes a quorum with it before it proposes anything new. The
+paper calls the resulting guarantee *primary order*.
+
+The port adds history variables for the two guarantees, the paper's full ordering properties, a deadlock check and
+coverage goals. As in the specification, a leader tries to commit a transaction only when an ACK for it arrives. One
+that a late joiner received in NEWLEADER can therefore stay uncommitted until the next epoch, and ``Deadlock`` allows
+that.
+
 The differences from the specification add or remove no state and no step:
 
 - ``recorder.pc``, the label of the last action, is omitted;

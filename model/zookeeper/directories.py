@@ -4,6 +4,8 @@ One invariant of Zab makes them plausible: a directory loads a prefix of the com
 proposals of one epoch that were never committed. Nothing shows that a run produces a given set of directories.
 The committed transactions are of epochs 1 to 3, and epoch 4 was established with them.
 
+No directory has an older, fuzzy or damaged snapshot, or an ``acceptedEpoch`` above its ``currentEpoch``.
+
 The functions only slice tuples, so that a fault in the storage code cannot remove the directories that would expose it.
 """
 

@@ -3,6 +3,8 @@
 What is dropped cannot raise an error later, as an `Erased` value does. So before the search, the real handlers run on a
 server that has only the fields which the premise lets them read. Reading another field fails the test, so a pass holds
 for all values of the other fields.
+
+The tests use a few sample votes, and do not cover a losing vote whose receiver has since restarted.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 A `Start` is a disk for each server and a sequence of ordinary transitions. A serving initial state is therefore
 reachable by construction, and real servers can be driven into the same state.
+
+``divergent`` adds the states in which one voter has one transaction more or fewer, or has missed an epoch. ``serving``
+has a state for each voter, in which it leads and no message is in transit. With ``--history 0``, server 1 is never that
+leader, because all logs are empty and the higher id wins a tie.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Registers each known bug, mutant and individual switch setting as a variant of the model."""
+"""Registers each known bug, mutant and individual switch setting as a variant of the model.
+
+A variant of the form ``NAME=VALUE``, such as ``checks-recency=no``, changes one switch. Unlike a bug, it changes
+neither the release nor the bounds.
+"""
 
 from __future__ import annotations
 

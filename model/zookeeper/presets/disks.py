@@ -2,6 +2,9 @@
 
 Servers 1 and 3 are a quorum with the whole committed history, and server 2 may lag. By default, server 1 never starts.
 With ``--absent 0`` it does, and has one more proposal. The first steps choose the directories, so a trace shows them.
+
+The directories may be unreachable, so the preset accepts no real release, and ``replay`` takes its traces on the model
+only.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 A search with all bounds widened would not finish, so each scope widens a few. The vote-by-vote scopes check the
 election. The others use a one-step election, whose fewer states allow more faults and writes. Random walks sample the
 other combinations. If a mutant passes, improve the generated disks or what the walks draw, and add no scope.
+
+Some scopes check only safety, such as those with four servers, with the abstract election, or with two writes and
+``--election fine``. The suite fails unless its searches reach ``UnannouncedCommitSurvives``,
+``LeaderOnlyProposalTruncated``, ``CommittedEverywhere``, ``SecondKeptThirdDropped`` and ``ObserverServes``. Each search
+with a membership change must also reach ``Reconfigured``.
 """
 
 from __future__ import annotations

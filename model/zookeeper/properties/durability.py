@@ -3,6 +3,13 @@
 An epoch is *established* when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leader's
 history at that moment, all of which is then committed. The two guarantees refer to every established epoch, and the
 other properties to the latest.
+
+If a bug lets a leader that lacks a committed write establish an epoch, the write is lost, even if a crashed server
+still has it on disk. When that server rejoins, TRUNC or SNAP discards the write.
+
+Remix requires that TRUNC never removes a committed transaction, whereas ``CommittedLogDurability`` requires only that a
+quorum has it on disk. The stronger requirement fails in the model of every release: while a TRUNC is in transit to one
+server, the others can commit a transaction that it will remove.
 """
 
 from __future__ import annotations

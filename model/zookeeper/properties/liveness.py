@@ -3,6 +3,10 @@
 A ``recoverable`` goal must stay reachable without further faults; an ``eventually`` goal must be reached in every
 fair run. Neither may depend on a restart, a healed partition or a membership change, so `connectivity` says which
 servers must recover. `spare_bounds` says from which states the bounds leave room for that.
+
+A server that stops by itself violates ``NoExit``. The goal ``JoinerAhead`` describes the stall
+``reconfig-joiner-ahead``, from which ``fixed`` need not recover. If a passing search reached it, as the standard suite
+always does, the result says so.
 """
 
 from __future__ import annotations

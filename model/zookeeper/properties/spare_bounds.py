@@ -2,6 +2,8 @@
 
 Liveness must hold from these states without reaching a bound. From any other, a protocol that wastes rounds or epochs
 cannot be told from a correct one that has run out of them. The conditions are sufficient, not exact.
+
+For a property that assumes fairness, such as ``RecoversEventually``, only room for a new election is enough.
 """
 
 from __future__ import annotations

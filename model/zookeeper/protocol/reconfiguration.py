@@ -3,6 +3,9 @@
 A server stores its *committed* and its *last seen* configuration. While the last seen one is newer, a change is
 *pending*, and elections, NEWLEADER and proposals need a quorum of both. These functions leave a server without a
 `Membership` unchanged.
+
+The last seen configuration is ``zoo.cfg.dynamic.next``. In ``fixed``, discovery needs a quorum of both too. A removed
+server keeps following until it crashes. In real releases it then cannot restart; in ``fixed`` it can.
 """
 
 from __future__ import annotations

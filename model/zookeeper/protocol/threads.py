@@ -2,6 +2,17 @@
 
 The log thread (``SyncRequestProcessor``) writes, flushes and acknowledges. The commit thread (``CommitProcessor``)
 applies. Both run concurrently with the packet thread, so a transaction can be applied before it is logged locally.
+
+Each thread stands for several of ZooKeeper's *request processors*:
+
+- The packet thread proposes writes and handles packets: ``PrepRequestProcessor``, ``ProposalRequestProcessor`` and
+  ``LearnerHandler`` on the leader, and ``Follower.processPacket``.
+- The log thread includes ``AckRequestProcessor`` on the leader, and ``SendAckRequestProcessor`` on a follower.
+- The commit thread includes ``FinalRequestProcessor``. The leader can commit a transaction long before it applies it,
+  on which the bug ``trunc-of-committed`` depends.
+
+A periodic snapshot (``--snapshots``) completes only when its server stops leading or following, and has the tree of
+that moment. A crash discards an incomplete one.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Placeholders for the values that reductions erase. Reading one makes the search invalid."""
+"""Placeholders for the values that reductions erase. Reading one makes the search invalid.
+
+A vote-by-vote check then repeats its search without the reduction. A check with the abstract election is inconclusive,
+and names the function and the field.
+"""
 
 from __future__ import annotations
 

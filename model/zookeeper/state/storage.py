@@ -3,6 +3,10 @@
 Snapshots do not change the log. After a SNAP sync the log therefore has a gap, possibly preceded by proposals that
 no other server has. The newest snapshot is the one with the highest zxid in its name, and truncating the log alone
 does not affect it.
+
+A new leader saves a snapshot before it has followers. The guarantees are judged by what a server would load at startup.
+Startup replays only the log records after the snapshot, so a discarded transaction in an earlier record counts as gone
+unless the snapshot has it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,13 @@
-"""Bounded faults: crashes, partitions, connection resets, failed disk writes and spurious timeouts."""
+"""Bounded faults: crashes, partitions, connection resets, failed disk writes and spurious timeouts.
+
+In ZooKeeper, the leader sends each learner a PING twice per ``tickTime``, and either side closes a connection that has
+been silent for ``syncLimit`` ticks. A leader that is left without a quorum *steps down*. Until then it can answer reads
+with old data, but cannot commit.
+
+The model has no clock and no PING. When a connection closes, its packets are lost, and each side notices in a separate,
+later step. A server can always time out if the event that it awaits can no longer happen, and ``--timeouts`` lets it
+give up on a peer that still runs. Restarts and the healing of partitions are not bounded.
+"""
 
 from __future__ import annotations
 
