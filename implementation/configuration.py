@@ -2,6 +2,10 @@
 
 `zabcheck.formats.config.zoo_cfg` parses the membership. Without ``clientPortAddress``, ZooKeeper listens on all
 interfaces, whereas this server listens on loopback only.
+
+``4lw.commands.whitelist`` defaults to ``srvr``. Any positive ``autopurge.purgeInterval`` purges after each snapshot.
+``snapshotSizeFactor`` applies to a learner that is more than 500 transactions behind, and 0 means that the log is
+always used. ``extendedTypesEnabled=true`` limits server ids to 254.
 """
 
 from __future__ import annotations

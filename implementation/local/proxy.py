@@ -3,6 +3,9 @@
 On both ports, the first message identifies the connecting server, and thereby the link that a connection uses.
 Traffic is forwarded unchanged except for the address in the election handshake: Apache ZooKeeper connects back to
 that address (``QuorumCnxManager.handleConnection``), which would bypass the proxy.
+
+During a partition, connections go silent. Pending bytes arrive after it heals, if the connection still exists. An
+ensemble with ``reconfigEnabled=true`` has no proxy.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 After a failed assertion, a model handler continues as ZooKeeper's code does: it warns, leaves the leader or exits.
 In a server that emulates a release with bugs, this is how the bugs manifest, so the failure is traced and execution
 continues. In a server without bugs, a failure means that a peer has violated the protocol.
+
+The server closes the connection to such a peer. An expected failure is traced as an ``alarm`` event.
 """
 
 from __future__ import annotations
