@@ -7,6 +7,8 @@ Porcupine's compiled test program, which checks the same histories.
 
 The score in docs/accuracy.md is that of the 102 histories of etcd in Porcupine 55508eb, and the 120 of `cas-register`
 in Knossos 9b2c79e.
+
+The inconclusive histories have no successful operation, and Knossos calls them valid.
 """
 
 from __future__ import annotations

@@ -9,6 +9,16 @@ environment has.
 
 A mutant is a small change, such as an altered comparison or a removed statement. The suite runs without its random
 walks. The score in docs/accuracy.md is that of seed 73.
+
+Of the mutants that the searches reject, 39 violate a property or miss a coverage goal, 7 raise an error, and 4 end
+without a verdict. By the model-labelled classes of surviving_mutants.toml, 12 survivors change no run of `fixed`, 28
+change runs but violate no guarantee, and the rest may do harm. That file lists 4 more that may do harm, from outside
+the sample.
+
+The searches take 335 of the 392 branches in `protocol/` and `state/storage.py`;
+tests/model/zookeeper/untaken_branches.toml has the others. The score of the harmful changes in blind_mutants.toml, in
+the same folder, omits the search from generated disks on three servers. That search was designed with the twentieth
+change in view, and rejects it.
 """
 
 from __future__ import annotations

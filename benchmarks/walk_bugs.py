@@ -4,6 +4,8 @@ python benchmarks/walk_bugs.py [--release 3.9.5] [--seed 0] [--seconds 600]
 
 The walks continue past violations, which are attributed as in `zabcheck check`, but without shrinking. The time
 includes this attribution. The exit code is 1 if a violation is unexplained.
+
+On the model of 3.9.5, ten CPU minutes of walks find 18 cataloged bugs, but miss `reconfig-stalls-promotion`.
 """
 
 from __future__ import annotations

@@ -9,6 +9,8 @@ that walk, times the mean CPU time of a walk of the unchanged model.
 
 A language model wrote the 40 mutants and showed the harm of each, without seeing the code of the walks. Half were used
 to tune the walks, and half were held out.
+
+The score in docs/accuracy.md is that of the 600 walks of `zabcheck check`.
 """
 
 from __future__ import annotations

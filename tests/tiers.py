@@ -1,4 +1,9 @@
-"""A pytest plugin that puts each case in one tier, by its markers. docs/development/testing.md describes the tiers."""
+"""A pytest plugin that puts each case in one tier, by its markers. docs/development/testing.md describes the tiers.
+
+The code tier has the first two slow cases of each function, and those that compare with a recorded file. The other slow
+cases are the sweeps. Other markers than `long` apply to a whole function or file. An unknown id in `long_cases` or
+`long_except` is an error.
+"""
 
 from collections import Counter
 from enum import Enum

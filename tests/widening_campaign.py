@@ -6,6 +6,9 @@ The times are the CPU seconds of a new process that consumes `replay_known_bugs`
 
 The ensembles have three to nine voters, and the check has its own definition of a quorum. The score in docs/accuracy.md
 is that of the held-out run `911923271 30 3.8.6 3.9.5`.
+
+`trunc-of-committed` has a counterexample on all 14 of its ensembles with majority quorums, but on only 11 of the 16
+with weights or groups. On five real 3.9.5 servers, its counterexample lost a committed write.
 """
 
 import sys

@@ -1,6 +1,8 @@
 """Compares the engines on random models whose steps `choose` from sets, with and without symmetry reduction.
 
 Usage: python -m tests.checker.random_set_choices FIRST_SEED COUNT
+
+The counts, verdicts and trace lengths must equal the interpreter's, also after a checkpoint.
 """
 
 # ruff: noqa: T201 - a script prints its result

@@ -2,7 +2,12 @@
 
 python -m tests.conformance.expansion_campaign FIRST_SEED COUNT [JARS...]
 
-The score in docs/accuracy.md is that of the held-out run `109001000 70`.
+The steps of `--grain coarse` and `--discovery coarse` can always be split. For `--storage coarse`, `--election
+abstract`, and reconfigurations under `--election fine`, the expansion must search for a matching run, and there may be
+none. For example, coarse storage lets TRUNC remove any transaction, but a real server cannot remove one from a
+snapshot.
+
+In the held-out run `109001000 70`, all 70 traces could be expanded.
 """
 
 # ruff: noqa: T201 - a script prints its result

@@ -11,6 +11,8 @@ then restarts them, sometimes before the partition heals. The ensemble must then
 have every acknowledged znode and the same tree as the others. Rounds run in chunks, each with its own ensemble and
 directory. `zabcheck validate` must accept that directory, which holds the servers' traces and data and the clients'
 histories. The directory of a failed chunk is kept.
+
+Apache servers before 3.9.3 can lose writes to ZOOKEEPER-4409.
 """
 
 from __future__ import annotations

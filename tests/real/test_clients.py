@@ -2,6 +2,8 @@
 
 Each client has a program in ``clients/`` that takes a connect string and prints the responses, omitting ids, times
 and other varying values. After printing `KILL`, it waits for a line of input while the test kills the leader.
+
+zkCli, the C client, Curator, two Node clients and Spark behave the same on reference servers as on ZooKeeper 3.8.0.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 One client sends valid and invalid requests, and compares the bytes of the responses. The comparison omits the order of
 the ACL entries that the `auth` scheme produces, `check` outside a multi, and TTL modes in a multi.
+
+The score in docs/accuracy.md is that of ZooKeeper 3.8.0 and 3.9.5. It is not held out.
 """
 
 from __future__ import annotations

@@ -24,6 +24,9 @@ A run passes if all of these hold:
 - `validate` finds that the recording conforms and that committed proposals survive. It may report an outage after many
   restarts, and may be inconclusive about `ReadsExplained`.
 
+The first run that fails is shrunk, and kept in .simulation/SEED/. To test the simulation itself, `--mutant NAME`
+injects a bug from mutants.toml into the server. A test requires that each of these is caught.
+
 The simulation has no standalone server, reconfiguration, quotas, clock steps, lost disks or corruption of fsynced data.
 Unlike on Linux, the fsync after a failed one always writes the data, and the servers' event files always survive a
 power loss.
@@ -31,6 +34,9 @@ power loss.
 The score in docs/accuracy.md is that of `--seed 47489730137`. Nearly all of its runs have a failover, and in about
 half, a quorum loses power. Each bug of blind_mutants.toml got up to 200 fresh seeds. The language model that wrote
 those bugs judged their harm from the code.
+
+That page has the score of the first attempt on those bugs. The current simulation misses three, and catches a fourth
+only with some seeds.
 """
 
 import argparse

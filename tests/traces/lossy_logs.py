@@ -4,6 +4,9 @@ Usage: python -m tests.traces.lossy_logs [--seed N] [--trials N] [--change NAME]
 
 The score in docs/accuracy.md is that of `--logs-only --seed 9900`, on six held-out, healthy recordings of
 `tests.real.diagnosis` (seeds 9909000 plus 6, 7, 15, 18, 25 and 33).
+
+Most trials change a single line. The inconclusive ones are among the 120 that delete 1% of the lines, or 20 consecutive
+ones.
 """
 
 # ruff: noqa: T201 - a script prints its result

@@ -3,6 +3,9 @@
     python -m tests.traces.stored_forms SEED [--others FOLDER] [--rounds N]
 
 The oracle is the result of the same recording as plain folders.
+
+Packing a recording must change no status, guarantee or plan. Renaming folders and adding earlier copies must cause no
+false loss or pass.
 """
 
 from __future__ import annotations

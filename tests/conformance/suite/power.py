@@ -8,6 +8,9 @@ behavior. The estimate is an upper bound: real 3.9.6 servers agreed with an inve
 
 The traces of 3.9.6 expose neither ZOOKEEPER-1277, which needs an exhausted zxid counter, nor ZOOKEEPER-1653, which does
 not change the model of 3.9.6 because ZOOKEEPER-2354 has the same switch.
+
+The traces were written with these scores in view. Real 3.9.6 servers rejected three of three bugs and three of four
+inversions at the estimated step.
 """
 
 import argparse

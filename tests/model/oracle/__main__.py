@@ -9,6 +9,8 @@ and packets. `sentences` states both guarantees and the Zab paper's ordering pro
 false, the model's property must have failed by that step. The walks cover `fixed`, the releases, the variants, the
 stored mutants and `zab`.
 
+The oracle does not check liveness, or what a server keeps on disk.
+
 The score in docs/accuracy.md is that of 202 seeds from 9417000.
 """
 

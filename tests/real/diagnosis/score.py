@@ -11,6 +11,15 @@ firewall on the election port. `validate` may then report either.
 The scores in docs/accuracy.md are those of 40 held-out seeds from 10900000, on releases from 3.6.4 to 3.9.6. Ten
 ensembles get only maintenance, and each of the others gets a different fault. The main scores are those of the view
 with text logs, disks and saved `srvr` output.
+
+The campaign has no packet captures or simultaneous faults, and only one log layout. The other results of those seeds
+are:
+
+- In all 25 recordings made after recovery, `validate` still names the past fault.
+- With text logs alone, it names the ongoing fault in 27 of 30 recordings.
+- With either input, one healthy recording is inconclusive.
+- Each recording has 15 views with part of its evidence, such as the WARN lines. None of the 325 that show a fault is
+  `healthy`, and none of the 570 of healthy ensembles is broken.
 """
 
 from __future__ import annotations

@@ -6,4 +6,6 @@ checker withholds a verdict.
 
 The score in docs/accuracy.md is that of `--first-seed 5000`: 43 predefined and 60 random programs, on a standalone
 ZooKeeper 3.8.0.
+
+As a control, the checker also ran without injecting faults, and then missed 400 real outcomes.
 """

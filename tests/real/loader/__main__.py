@@ -2,6 +2,9 @@
 
 `interleavings` runs the scopes that Interleavings.java describes, on each build of `tests.real.jars`. `servers` runs
 busy servers of the builds that have all three replay bugs, and keeps in FOLDER the files of each seed with an error.
+
+Without a scope, `interleavings` enumerates all short histories. In `servers`, each remedy must restore the complete
+tree, and a restart without it must be `diverged`.
 """
 
 # ruff: noqa: T201

@@ -5,6 +5,10 @@ with part of the evidence removed, it must not say that the guarantee holds. For
 no problem, and must confirm `CommittedSurvives` if a committed transaction reaches a later epoch.
 
 The score in docs/accuracy.md is that of `--first-seed 109001000 --violating 10 --correct 36`.
+
+In that run, `validate` never contradicted the model about a guarantee. In all ten runs of the bug
+`snapshot-during-shutdown`, it reported `diverged`, but gave no verdict on the violated guarantee. Two runs of the bug
+`trunc-after-snap` could not be replayed to their end.
 """
 
 from __future__ import annotations

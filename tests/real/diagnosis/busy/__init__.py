@@ -25,4 +25,8 @@ the servers' trees differ or a server exits. A snapshot that would load wrongly 
 loads it.
 
 The scores in docs/accuracy.md are those of 19 ensembles of 3.8.0, 3.8.6 and 3.9.6, with seeds from 105400.
+
+They are held out, except from one rule in the check of `UncommittedDiscarded`. No copy with lost writes was `healthy`,
+even with cut text logs. `validate` could check `UncommittedDiscarded` in 36 of the 38 copies whose disks show an epoch
+change, although many have cut text logs.
 """

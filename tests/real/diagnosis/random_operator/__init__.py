@@ -23,4 +23,12 @@ the run is not scored:
 
 The scores in docs/accuracy.md are those of 80 held-out seeds from 105800, on 3.8.0, 3.8.6 and 3.9.6. Two of these runs
 are not scored, for the first of these reasons.
+
+The operator causes no power loss, partitions, clock steps or standalone servers. The other results of those seeds are:
+
+- In no run does `CommittedSurvives` hold at a leader change that lost a write.
+- Of the 38 runs without a loss that end with equal trees, 33 are `healthy` with complete text logs. With an earlier
+  archive, `validate` confirms for 24 that the archive's commits survive.
+- Of the 17 runs with a lost write that is still on some disk, one is wrongly `healthy` with rotated text logs.
+- A run that lost writes after an archive was made is never `healthy` with that archive.
 """
