@@ -1,6 +1,6 @@
 """JSON reports of checks and scenarios, and JSON encoding for all commands.
 
-``docs/reference/json.md`` documents the keys. Keys may be added, but never removed or renamed.
+``docs/reference/json.md`` and ``json-objects.md`` document the keys. Keys may be added, but never removed or renamed.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The JSON keys of each result class, in output order.
 
 These tables, not the classes, define the file formats. A new field is written only once it is listed here. After
-renaming a field, keep its key with ``JsonKey("old_key", attribute="new_name")``.
+renaming a field, keep its key with ``JsonKey("old_key", attribute="new_name")``. The manual takes the
+key's description from the field's docstring; see ``docs/site/json_objects.py``.
 
 The tables refer to classes by name only, so that writing one command's result does not import the others' modules.
 """

@@ -24,16 +24,20 @@ TIMEOUT = "timeout"
 
 @dataclass(frozen=True)
 class ObligationResult:
-    """The verdict on one proof obligation; ``reason`` explains an unknown verdict. The fields are JSON keys."""
+    """The verdict on one proof obligation."""
 
     stage: str
+    """The name of a transition, or else ``initial state`` or ``safety``."""
     claim: str
+    """The name of the statement to prove."""
     sentence: str
     verdict: Verdict
+    """``proved``, ``refuted`` or ``unknown``."""
     seconds: float = 0.0
     reason: str = ""
-    # z3 resource units consumed by all attempts.
+    """Why the verdict is unknown: ``resource limit``, ``timeout``, ``interrupted`` or z3's message."""
     resources: int = 0
+    """The z3 resource units that all attempts consumed."""
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,8 @@ from importlib import import_module
 from io import BytesIO, TextIOWrapper
 from typing import TYPE_CHECKING, Any, get_args
 
+import json_objects
+
 from zabcheck import input_limits
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.cli.commands import COMMANDS
@@ -336,6 +338,34 @@ def generate_events() -> Iterator[str]:
     )
 
 
+def generate_json_objects() -> Iterator[str]:
+    yield "# JSON objects"
+    yield (
+        "This page describes the objects in [JSON results](json.md). A heading names the keys that hold an object, "
+        "or a list or map of such objects."
+    )
+    for title, tables in json_objects.SECTIONS.items():
+        yield f"## {title}"
+        for table in tables:
+            yield f"### {table.heading}"
+            if table.note:
+                yield table.note
+            yield format_table(
+                ("Key", "Value") if table.keys else ("Value", "Meaning"), _list_json_rows(table)
+            )
+
+
+def _list_json_rows(table: json_objects.Table) -> Iterator[tuple[str, str]]:
+    descriptions = table.read_descriptions()
+    if shared := [name for name, text in descriptions.items() if not text]:
+        yield format_code(*shared), "[Shared keys](json.md#shared-keys)."
+    for name, text in descriptions.items():
+        if cell := format_docstring(text).replace("`None`", "`null`"):
+            yield format_code(name), f"{cell[0].upper()}{cell[1:].removesuffix('.')}."
+    for name, text in table.added:
+        yield format_code(name), text
+
+
 def generate_limits() -> Iterator[str]:
     yield "# Input limits"
     yield (
@@ -405,6 +435,7 @@ GENERATORS = {
     "reference/variants.md": generate_variants,
     "reference/bugs.md": generate_bugs,
     "reference/events.md": generate_events,
+    "reference/json-objects.md": generate_json_objects,
     "reference/limits.md": generate_limits,
     "models/examples.md": generate_examples,
 }

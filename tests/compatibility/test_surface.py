@@ -97,6 +97,8 @@ def test_every_declared_json_key_is_recorded(recorded):
 
 def test_every_key_in_the_reference_is_recorded(recorded):
     page = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8").partition("## Listings")[0]
+    objects = (ROOT / "docs/reference/json-objects.md").read_text(encoding="utf-8")
+    page += "".join(re.findall(r"(?m)^\| Key \|.*\n(?:\|.*\n)+", objects))  # the other tables list values
     documented = set(re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|", page))))
     known = set().union(*(keys for subject, keys in recorded.items() if subject.startswith("json ")))
     assert "verdict" in documented

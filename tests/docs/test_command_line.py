@@ -1,4 +1,4 @@
-"""docs/reference/json.md lists every JSON key, and docs/reference/results.md every verdict."""
+"""In docs/reference, json.md and json-objects.md list every JSON key, and results.md every verdict."""
 
 from __future__ import annotations
 
@@ -21,14 +21,17 @@ if TYPE_CHECKING:
 
 REFERENCE = Path(__file__).parents[2] / "docs/reference"
 JSON_PAGE = (REFERENCE / "json.md").read_text(encoding="utf-8")
+OBJECTS_PAGE = (REFERENCE / "json-objects.md").read_text(encoding="utf-8")
 RESULTS_PAGE = (REFERENCE / "results.md").read_text(encoding="utf-8")
 
 CHECK = "`check` and `simulate`"
+FAULTS = "Faults of replay"
+RESTART = ("`check restart`", "Recovery plans", FAULTS)
 # The sections that may document a command's keys, by the command's label in surface.txt.
 SECTIONS = {
-    **dict.fromkeys(("check", "simulate", "sweep"), (CHECK, "Traces", "Timelines")),
+    **dict.fromkeys(("check", "simulate", "sweep"), (CHECK, *RESTART, "Traces", "Timelines")),
     **dict.fromkeys(("demo", "demos"), ("`demo`", "Traces", "Timelines")),
-    **dict.fromkeys(("validate", "validate-each"), ("`validate`", "Timelines")),
+    **dict.fromkeys(("validate", "validate-each"), ("`validate`", FAULTS, "Timelines")),
     **dict.fromkeys(("quorum", "quorum-change"), ("`quorum`",)),
     **dict.fromkeys(("model", "models", "properties", "variants", "bugs", "releases"), ("Listings",)),
     "run": ("`run --recipe`",),
@@ -54,12 +57,19 @@ NAME_MAPS = (
 GRAPH_FIELDS = {"oracle", "proposals"}
 
 
-def read_section(title: str, page: str = JSON_PAGE) -> str:
-    return re.split(r"^## ", page.split(f"## {title}\n", 1)[1], flags=re.MULTILINE)[0]
+def read_section(title: str, page: str) -> str:
+    return re.split(r"^## ", page.split(f"\n## {title}\n", 1)[1], flags=re.MULTILINE)[0]
+
+
+def read_json_sections(title: str) -> list[str]:
+    sections = [read_section(title, page) for page in (JSON_PAGE, OBJECTS_PAGE) if f"\n## {title}\n" in page]
+    assert sections
+    return sections
 
 
 def list_documented(*titles: str) -> set[str]:
-    return {key for title in ("Common keys", *titles) for key in re.findall(r"`(\w+)`", read_section(title))}
+    sections = (section for title in ("Common keys", *titles) for section in read_json_sections(title))
+    return {key for section in sections for key in re.findall(r"`(\w+)`", section)}
 
 
 def run_json(capsys: pytest.CaptureFixture[str], command: str) -> Any:
@@ -111,7 +121,7 @@ def test_keys_of_rare_results_are_documented(section: str, keys: json_keys.Keys)
 @pytest.mark.slow
 def test_table_of_check_has_exactly_the_keys_of_a_result(capsys: pytest.CaptureFixture[str]) -> None:
     result = run_json(capsys, "check tests/model/two_phase_commit.py --variant hasty --no-cache")
-    table = read_section(CHECK).strip().partition("\n\n")[0]
+    table = "\n".join(re.findall(r"(?m)(?:^\|.*\n)+", section)[0] for section in read_json_sections(CHECK))
     cells = re.findall(r"^\| ((?:`\w+`(?:, )?)+) \|", table, re.MULTILINE)
     assert {key for cell in cells for key in re.findall(r"`(\w+)`", cell)} == set(result)
     assert {*result["counterexample"], *result["counterexample"]["steps"][0]} <= list_documented("Traces")

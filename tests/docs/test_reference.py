@@ -10,10 +10,15 @@ import pytest
 from markdown_it import MarkdownIt
 
 from tests.traces.story import legal
+from zabcheck.checker.result import SourceFrame
 from zabcheck.traces import jsonl
 from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
+from zabcheck.traces.results.advice import AdviceKind
 
-generator = SimpleNamespace(**runpy.run_path(str(Path(__file__).parents[2] / "docs/site/reference.py")))
+SITE = Path(__file__).parents[2] / "docs/site"
+with pytest.MonkeyPatch.context() as patch:
+    patch.syspath_prepend(SITE)
+    generator = SimpleNamespace(**runpy.run_path(str(SITE / "reference.py")))
 
 
 @pytest.mark.slow
@@ -45,3 +50,17 @@ def test_markdown_in_a_cell_stays_text():
     table = generator.format_table(("A",), [(generator.escape_cell("a|b <i> *x* [y](z) --epochs 3"),)])
     rendered = MarkdownIt().enable("table").render(table)
     assert "<td>a|b &lt;i&gt; *x* [y](z) <code>--epochs 3</code></td>" in rendered
+
+
+def test_a_json_key_or_value_without_a_docstring_is_refused():
+    table = generator.json_objects.Table
+    with pytest.raises(RuntimeError, match=r"SourceFrame\.code needs a docstring"):
+        table("", SourceFrame, ("code",)).read_descriptions()
+    with pytest.raises(RuntimeError, match=r"AdviceKind\.\w+ needs a docstring"):
+        table("", AdviceKind).read_descriptions()
+
+
+def test_shared_json_keys_are_described_by_hand():
+    page = (SITE.parent / "reference/json.md").read_text(encoding="utf-8").partition("## `check`")[0]
+    described = re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (.*?) \|", page)))
+    assert set(generator.json_objects.SHARED_KEYS) <= set(described)

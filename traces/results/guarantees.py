@@ -21,21 +21,26 @@ class MissingEvidence(NamedTuple):
     """The evidence that a recording lacks, and that could show a violation of a guarantee."""
 
     server_logs: tuple[int, ...] = ()
-    """the voters without a log"""
+    """the voters whose server log is needed"""
     transaction_logs: tuple[int, ...] = ()
-    """the voters without a disk"""
+    """the voters whose transaction logs are needed"""
     epochs: tuple[int, ...] = ()
-    """the epochs that may have had further commits"""
+    """the epochs whose last commits are unknown"""
 
 
 class UncheckedReason(StrEnum):
     """The reason why a guarantee without a finding does not hold. The values appear in JSON reports."""
 
-    NO_LEADER_CHANGE = "no leader change"  # the logs and disks show one epoch at most
-    MISSING_EVIDENCE = "missing evidence"  # see `MissingEvidence`
-    UNLOGGED_ELECTION = "unlogged election"  # the logs lack the leader change, or a part of it
-    NO_COMPARISON = "no comparison"  # the evidence shows no suitable transaction before a leader change
-    OTHER_PROBLEM = "other problem"  # another result may imply a violation
+    NO_LEADER_CHANGE = "no leader change"
+    """The logs and data directories show one epoch at most."""
+    MISSING_EVIDENCE = "missing evidence"
+    """The result names the logs or data directories that are needed, or the epochs whose last commits are unknown."""
+    UNLOGGED_ELECTION = "unlogged election"
+    """The logs lack the leader change, or the votes that it needs. Add the rotated logs."""
+    NO_COMPARISON = "no comparison"
+    """The evidence shows no commit, or no transaction, from before the leader change."""
+    OTHER_PROBLEM = "other problem"
+    """Another finding or problem may imply a violation."""
 
 
 @dataclass(frozen=True)
@@ -63,9 +68,11 @@ class LeaderChange:
     """The establishment of an epoch that has a predecessor."""
 
     epoch: int
+    """the new epoch"""
     leader: int | None
+    """its leader"""
     time: str
-    """as the logs show it; empty if they do not"""
+    """the time, as the logs show it; empty if they do not"""
     is_full_restart: bool
     """whether the logs show that all servers had stopped"""
     omits_proposal: bool
@@ -89,7 +96,10 @@ class ArchiveComparison:
 
     name: str
     verdict: Literal["survived", "lost", "undecided"] = "undecided"
-    """follows from the fields below and the rest of the outcome; see `decide_guarantees`"""
+    """``survived``, ``lost`` or ``undecided``
+
+    It follows from the fields below and the rest of the outcome; see `decide_guarantees`.
+    """
     zxid: Hex | None = None
     """the last transaction that may have been committed in the archive; ``None`` if it lacks too many disks"""
     unlinked_epoch: int | None = None

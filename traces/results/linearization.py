@@ -32,13 +32,14 @@ class RegisterOperation(NamedTuple):
     """A read, write or compare-and-set that took effect, or may have. Equal values have equal text."""
 
     client: str
+    """the client that issued the operation"""
     session: str
     key: str
-    """empty if the history has one unnamed register"""
+    """the register; empty if the history has one unnamed register"""
     expected: str | None
     """the value that was read or compared; ``None`` for a write"""
     written: str | None
-    """``None`` for a read"""
+    """the value that was written; ``None`` for a read"""
     invoked: float
     returned: float
     """on the same clock as `invoked`; infinite if the outcome is unknown"""
@@ -47,10 +48,12 @@ class RegisterOperation(NamedTuple):
 
     @property
     def is_acknowledged(self) -> bool:
+        """Whether the operation is known to have succeeded."""
         return self.returned < math.inf
 
     @property
     def function(self) -> str:
+        """``read``, ``write`` or ``cas``."""
         return "read" if self.written is None else "write" if self.expected is None else "cas"
 
     def describe(self) -> str:
@@ -107,11 +110,12 @@ class HistoryCheck(NamedTuple):
     """The result of checking a history against a consistency model."""
 
     consistency: Consistency
+    """the consistency model"""
     history: RegisterHistory
     states: int
     """the number of states that were searched"""
     violations: tuple[LongestPrefix, ...] = ()
-    """one for each key that violates the model, or one for the order across keys"""
+    """one violation for each key that violates the model, or one for the order across keys"""
     unfinished: str = ""
     """the reason why the history was not read or a search stopped, with what remains unchecked"""
     fails_with_any_initial: bool = False

@@ -23,17 +23,29 @@ def name_folder(path: str) -> str:
 
 
 class StepKind(StrEnum):
-    """A step of a plan. The values appear in JSON reports, and the comments describe `Operation.path`."""
+    """A step of a plan. The values appear in JSON reports, and ``path`` is `Operation.path`."""
 
-    BACK_UP = "back up"  # a dataDir or a dataLogDir; all servers are stopped first
-    TRUNCATE = "truncate"  # a transaction log, which is cut to `size` bytes
-    MOVE_FILES = "move files"  # a version-2, whose `files` move to `target`
-    # A version-2, or a copy beside it, which is renamed to `target`. It may not exist if it has no `files`.
+    BACK_UP = "back up"
+    """Backs up ``path``, a ``dataDir`` or a ``dataLogDir``. All servers stop first."""
+    TRUNCATE = "truncate"
+    """Cuts the transaction log ``path`` to ``size`` bytes. In a folder that a server reads, the command refuses unless
+    the file has the ``checksum``, or is already truncated.
+    """
+    MOVE_FILES = "move files"
+    """Moves the ``files`` from ``path``, a ``version-2``, to ``target``."""
     SET_ASIDE = "set aside"
-    RESTORE = "restore"  # a folder of a backup, whose `files` are copied to `target`
-    COPY = "copy"  # a version-2 on `Step.source`, whose `files` are copied to `target`
+    """Renames ``path`` to ``target``: first the old folders, then the copies beside them. A ``path`` without ``files``
+    may not exist. A server's renames share one command, which first verifies ``checksum`` and ``max_epoch``, and
+    refuses if an earlier run has replaced the disk. Running it once suffices.
+    """
+    RESTORE = "restore"
+    """Copies the ``files`` from ``path``, a folder of a backup, to ``target`` on ``server``."""
+    COPY = "copy"
+    """Copies the ``files`` from ``path``, a ``version-2`` on the step's ``source``, to ``target`` on ``server``."""
     START = "start"
+    """Starts the servers, in any order or together, once those of all earlier steps serve."""
     VERIFY = "verify"
+    """Verifies the number of znodes."""
 
 
 @dataclass(frozen=True)
@@ -42,22 +54,24 @@ class Operation:
 
     server: int
     path: str
-    """As the zoo.cfg gives it. A relative path starts at the server's working directory."""
+    """The file or folder, as the zoo.cfg gives it. A relative path starts at the server's working directory."""
     target: str | None = None
+    """The place to which the operation moves or copies."""
     files: tuple[str, ...] = ()
+    """The files in `path` that it concerns."""
     size: int | None = None
+    """The size in bytes to which a log is truncated."""
     accepted_epoch: int | None = None
-    """For `StepKind.MOVE_FILES`: the value to which ``acceptedEpoch`` in `path` is raised."""
+    """For ``move files``: the value to which ``acceptedEpoch`` in `path` is raised."""
     checksum: str | None = None
-    """For `StepKind.SET_ASIDE`: that of the server's copies, which must match before any folder is renamed.
-
-    It begins the SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line.
-    For `StepKind.TRUNCATE` of a file that a server reads, it begins the SHA-256 that the file must still have.
+    """For ``set aside``: that of the server's copies, which must match before any folder is renamed. It begins the
+    SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line. For ``truncate``
+    of a file that a server reads, it begins the SHA-256 that the file must still have.
     """
     max_epoch: int | None = None
     """With `checksum`: a higher ``currentEpoch`` shows that the server has run since, and prevents the renames."""
     archive: str | None = None
-    """For `StepKind.RESTORE`: the archive that is unpacked to `target`, on the machine that has it."""
+    """For ``restore``: the archive that is unpacked to `target`, on the machine that has it."""
     is_partial: bool = False
     """For a copy or a truncation: whether `path` may have intact data that the server must not get."""
 
@@ -72,6 +86,7 @@ class GivenUpFolder:
 
     server: int
     path: str
+    """The folder."""
     is_copy: bool = False
     """Whether `path` is that of a copy in the recording. Otherwise the steps create it on the server."""
 
@@ -81,15 +96,18 @@ class Step:
     """A step on some servers. Those of one `StepKind.START` may start in any order, or together."""
 
     kind: StepKind
+    """The kind of step."""
     servers: tuple[int, ...]
     operations: tuple[Operation, ...] = ()
+    """The parts of the step, each for one file or folder of one server."""
     source: int | None = None
+    """For ``copy``: the server that has the data."""
     znode_count: int | None = None
-    """For `StepKind.VERIFY`: the size of the tree before sessions expire and clients write."""
+    """For ``verify``: the size of the tree before sessions expire and clients write."""
     min_znode_count: int | None = None
     """Its size once all sessions, containers and TTL znodes have expired."""
     given_up_folders: tuple[GivenUpFolder, ...] = ()
-    """For the `StepKind.VERIFY` of a choice."""
+    """For the ``verify`` of a choice: the folders that no server reads afterwards."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Step:
         return replace(
@@ -104,14 +122,15 @@ class ClientWrites:
     """The requests that have created, changed or deleted znodes in one history, and that another history lacks."""
 
     count: int = 0
-    """The number of those that a supplied log has."""
+    """The number of these writes that a supplied log has."""
     is_count_exact: bool = True
     """False if there may be others."""
     first_time: int | None = None
-    """Of the counted ones, in milliseconds since 1970 by the leader's clock."""
+    """The time of the first counted one, in milliseconds since 1970 by the leader's clock."""
     last_time: int | None = None
+    """The time of the last counted one."""
     paths: tuple[str, ...] = ()
-    """The first znodes in which the two trees differ because of these writes."""
+    """The first 10,000 znodes in which the two trees differ because of these writes."""
     other_paths: tuple[str, ...] = ()
     """The first znodes in which they also differ, although no supplied file shows why."""
     has_undone: bool = False
@@ -129,8 +148,9 @@ class Loss:
     ranges: tuple[ZxidRange, ...] = ()
     """The transactions that some disk has, and the ensemble may lack afterwards."""
     paths: tuple[str, ...] = ()
-    """The first znodes of `given_up`."""
+    """The first 10,000 znodes of `given_up`, from its ``paths`` and its ``other_paths``."""
     path_count: int = 0
+    """The number of all those znodes."""
     is_other_history: bool = False
     """Whether a supplied tree does not fit this history, so that `ranges` may not describe the whole loss."""
     torn: tuple[int, ...] = ()
@@ -144,8 +164,9 @@ class Loss:
     extra_paths: tuple[str, ...] = ()
     """If no znode is lost: the first ones that a choice keeps, although another tree lacks them."""
     given_up: ClientWrites = ClientWrites()
+    """The client writes that the steps give up."""
     brought_back: ClientWrites = ClientWrites()
-    """The writes that a choice has, although a later epoch or, if it keeps a copy, a disk lacks them."""
+    """The client writes that a choice has, although a later epoch or, if it keeps a copy, a disk lacks them."""
 
 
 @dataclass(frozen=True)
@@ -153,7 +174,9 @@ class Procedure:
     """Steps that the last check has accepted."""
 
     steps: tuple[Step, ...]
+    """The confirmed steps."""
     loss: Loss
+    """All that the steps may give up."""
     source: int | None
     """The server whose data replaces that of others."""
     search: RestartResult
@@ -169,6 +192,7 @@ class Procedure:
 
     @property
     def znode_count(self) -> int:
+        """The size of the tree that is kept."""
         return self.steps[-1].znode_count or 0
 
     @property
@@ -201,21 +225,29 @@ class RecoveryPlan:
     procedure: Procedure | None = None
     """The steps that need no choice, or those of the choice that is `kept`. There are none with `doubts`."""
     choices: tuple[Procedure, ...] = ()
-    """Each names its loss. Their order is no advice. With `doubts`, they do without the missing logs."""
+    """The choices of what to keep. Their order is no advice. With `doubts`, they are the fallback, which does without
+    the missing logs.
+    """
     doubts: tuple[Doubt, ...] = ()
     """The reasons why the plan is withheld."""
     log_dirs: tuple[str, ...] = ()
     """The places where the configurations expect the missing transaction logs."""
     alternative: Procedure | None = None
-    """If `procedure` needs a start order: steps after which the servers may start together."""
+    """If the steps need a start order: the ``steps`` and ``loss`` of a plan with one ``start``. Otherwise ``None``, as
+    it is if the paths are unknown.
+    """
     ignored_copies: tuple[str, ...] = ()
-    """The copies that the `chosen` procedure gives up."""
+    """The copies that the chosen plan gives up, or may give up if purged logs hide that."""
     has_earlier_loss: bool = False
-    """Whether commits were lost that a disk may still have, although no server loads them."""
+    """Whether the recording shows or suggests lost commits that a disk may still have, although no server loads them.
+    The steps do not restore them.
+    """
     needs_choice: bool = False
-    """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices."""
+    """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices, and a single fallback
+    needs no choice.
+    """
     kept: str | None = None
-    """The name of the choice that the operator has made."""
+    """The name of the choice that the operator has made with ``--keep``."""
     hosts: tuple[tuple[int, str], ...] = ()
     """(server, host) from the ``server.N`` lines, unless a host is loopback, or all servers share it."""
     has_pods: bool = False

@@ -16,17 +16,29 @@ class DiskKind(StrEnum):
     """The state of a server's data directory, after any what-if option. The values appear in JSON reports."""
 
     INTACT = "intact"
+    """The server starts with all its data."""
     EMPTY = "empty"
-    NO_LOG = "no log"  # it has a snapshot or epochs, but no transaction log
-    INCOMPLETE = "incomplete"  # the server starts, but without transactions that it once had
-    OLDER = "older"  # it lacks transactions that the server's log shows it to have had
-    DAMAGED = "damaged"  # the server does not start
-    FAULTY = "faulty"  # the server starts, but its replay loses or breaks znodes
-    MISSING = "missing"  # the directory is not in the recording
+    """The directory has no data."""
+    NO_LOG = "no log"
+    """It has a snapshot or epochs, but no transaction log."""
+    INCOMPLETE = "incomplete"
+    """The server starts, but without transactions that it once had."""
+    OLDER = "older"
+    """It lacks transactions that the server's log shows it to have had."""
+    DAMAGED = "damaged"
+    """The server does not start."""
+    FAULTY = "faulty"
+    """The server starts, but its replay loses or breaks znodes."""
+    MISSING = "missing"
+    """The directory is not in the recording."""
     REPAIRED = "repaired"
+    """It is assumed to have been repaired."""
     RESTORED = "restored"
+    """It is assumed to have been restored from a backup."""
     WIPED = "wiped"
-    COPIED = "copied"  # a plan has replaced it with another server's
+    """It is assumed to have been wiped."""
+    COPIED = "copied"
+    """A plan has replaced it with another server's."""
 
 
 # A search leaves out the servers with these disks.
@@ -39,10 +51,15 @@ class ServerDisk:
 
     server: int
     kind: DiskKind
+    """The state of the data directory, after any what-if option."""
     stays_down: bool
+    """Whether the server is assumed not to start."""
     accepted_epoch: int
+    """The ``acceptedEpoch`` with which it would start."""
     current_epoch: int
+    """The ``currentEpoch`` with which it would start."""
     last_zxid: Hex | None
+    """The last zxid that it would load."""
     lacks: int
     """The number of transactions that it lacks and another disk has."""
     reason: str = ""
@@ -52,7 +69,7 @@ class ServerDisk:
     faults: LoadFaults = LoadFaults()  # noqa: RUF009 - it is frozen
     """The znodes that a start on these files gets wrong."""
     faulty_releases: tuple[str, ...] = ()
-    """If the release is unknown: those that have some of the `faults`."""
+    """If the release is unknown: those whose start would get some of these znodes wrong."""
     failure: StartFailure | None = None
     """The step at which a start on these files fails."""
     lacks_logs: bool = False
@@ -69,10 +86,15 @@ class ZxidRange:
     """Transactions that follow each other, and that the same servers have. It can span several epochs."""
 
     first: Hex
+    """The zxid of the first transaction."""
     last: Hex
+    """The zxid of the last one, which may be of a later epoch."""
     count: int
+    """The number of transactions."""
     holders: tuple[int, ...]
+    """The servers that have them."""
     may_be_committed: bool
+    """Whether they may have been committed."""
     is_count_exact: bool = True
     """False if the range may also have transactions that no log shows, in the epochs before its last."""
 
@@ -82,7 +104,9 @@ class StartOrder:
     """Everything that happens in some run in which ``first`` start first, and the others one at a time."""
 
     first: tuple[int, ...]
+    """The servers that start first. The others start one at a time."""
     leaders: tuple[int, ...]
+    """The servers that may become the leader."""
     dropped: tuple[ZxidRange, ...] = ()
     """The transactions that some disk has, and a leader lacks."""
     diverged: tuple[int, ...] = ()
@@ -99,6 +123,7 @@ class StartOrder:
 
     @property
     def is_harmful(self) -> bool:
+        """Whether the order can drop a commit, or leave a server diverged or stranded."""
         return bool(self.lost or self.diverged or self.stranded)
 
 
@@ -107,44 +132,81 @@ class DoubtKind(StrEnum):
 
     # These prevent the search.
     UNREADABLE = "unreadable input"
+    """A file is unreadable."""
     DUPLICATE_ID = "duplicate id"
+    """Two folders have the same ``myid``."""
     SERVER_LISTS = "differing server lists"
+    """The servers have different server lists, so the one in force is unknown."""
     PENDING_RECONFIG = "pending reconfiguration"
+    """A reconfiguration is pending, so the server list in force is unknown."""
     UNREAD_FOLDER = "unread folder"
+    """The server may not read the folder that seems to be its disk."""
     MISPLACED_FILES = "misplaced files"
+    """Logs are in the ``dataDir``, or snapshots in the ``dataLogDir``."""
     DUPLICATE_LOG = "duplicate log"
+    """ZooKeeper may replay either of two logs, such as ``log.1a`` and ``log.1a.old``."""
     ORACLE = "oracle quorum"
+    """``oraclePath`` is set, which is not modeled."""
     UNMODELED_SETTING = "unmodeled setting"
+    """``db.autocreate``, ``datadir.autocreate`` or ``snapshot.trust.empty`` changes a start."""
     MISSING_DIRECTORY = "missing directory"
+    """A voter's data directory is missing."""
     DIFFERENT_DATA = "different data"
+    """The disks have different data, and no other disk can replace them."""
     NO_DATA = "no data"
+    """No disk has a transaction."""
     NO_QUORUM = "no quorum"
+    """The servers that can start are no quorum."""
     # With these, harm that the search finds still counts.
     UNFINISHED = "unfinished search"
+    """A limit was reached."""
     FAULTY_START = "faulty start"
+    """A start would lose or break znodes, and no other disk can replace that server's."""
     UNKNOWN_OPERATION = "unknown operation"
+    """A server's release does not know a logged operation."""
     DAMAGED_TREE = "damaged tree"
+    """An earlier replay has damaged a server's tree, and no other disk can replace it."""
     LOST_ZNODES = "lost znodes"
+    """A tree lacks znodes that an older snapshot and the logs have."""
     LOST_CREATE = "lost create"
+    """The logs create a znode and never delete it, but the trees lack it."""
     GAP = "gap"
+    """A start would skip transactions, and no other disk can replace that server's."""
     UNLINKED_LOGS = "unlinked logs"
+    """A leader's logs may skip transactions that a lagging server needs."""
     UNKNOWN_VOTERS = "unknown voters"
+    """No ``zoo.cfg`` shows the members."""
     OTHER_SERVER_LIST = "other server list"
+    """A server would start with other members or addresses than those of ``--quorum``."""
     CANNOT_START = "cannot start"
+    """A server cannot start, and no other disk can replace its own."""
     UNSEEN_COMMITS = "unseen commits"
+    """Commits may exist only in missing or unreadable files."""
     REPLACED_HISTORY = "replaced history"
+    """The disks have different data, and a start would give up that of one."""
     LATER_COPY = "later copy"
+    """A copy shows later writes than the disks can load."""
     LATER_PROBE = "later probe"
+    """A probe shows later writes than the disks can load."""
     LATER_FILE = "later file"
+    """A damaged file shows later writes than the disks can load."""
     LATER_LOG = "later log"
+    """A server's log shows later writes than the disks can load."""
     UNSAVED_RESTORE = "unsaved restore"
+    """A server's log shows the admin command ``restore``, and no later snapshot."""
     UNREAD_DATA = "unread data"
+    """An ignored file may hold data, such as a renamed log."""
     EARLIER_LOSS = "earlier loss"
+    """A start may drop the last copy of a lost commit, so ``check restart`` does not pass."""
     OPEN_CHOICE = "open choice"
+    """The operator has yet to choose what to keep, so ``check restart`` does not pass."""
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
+    """No ``zoo.cfg`` shows the paths that a step needs."""
     HARMFUL_ORDER = "harmful order"
+    """The order of ``--first`` does not keep everything."""
     REJECTED_PLAN = "rejected plan"
+    """The steps failed zabcheck's own check, which is a bug."""
 
 
 # With these, a plan is only a fallback, because files with later commits may exist.
@@ -173,8 +235,10 @@ class Doubt:
     """A `DoubtKind`, with the servers that it concerns."""
 
     kind: DoubtKind
+    """The kind of doubt."""
     servers: tuple[int, ...] = ()
     detail: str = ""
+    """The file, zxid or message that the doubt concerns."""
 
 
 @dataclass(frozen=True)
@@ -182,9 +246,11 @@ class RestartResult:
     """The disks of a stopped ensemble, and the result of each start order."""
 
     disks: tuple[ServerDisk, ...] = ()
+    """The data with which each server would start."""
     orders: tuple[StartOrder, ...] = ()
-    """The best first."""
+    """The start orders, the best first."""
     limitations: tuple[Doubt, ...] = ()
+    """The doubts that prevent a pass."""
     known_bugs: tuple[str, ...] = ()
     """The bugs without which no tree would diverge."""
     uncompared: tuple[int, ...] = ()
@@ -203,7 +269,7 @@ class RestartResult:
     is_config_given: bool = False
     """Whether the caller has named the server list in force."""
     build: str | None = None
-    """The build of ZooKeeper that has loaded the disks, if their trees are not only predicted."""
+    """The build of ZooKeeper (``--jars``) that has loaded the disks, if their trees are not only predicted."""
     moved_logs: tuple[int, ...] = ()
     """The servers whose disks lack files, of which their copies are assumed to have all."""
     has_unfinished_copy: bool = False

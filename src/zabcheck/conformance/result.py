@@ -44,22 +44,24 @@ class DiskComparison:
     """One item of a server's disk, formatted as the model has it and as read from the files."""
 
     server: int
-    # The item's label, such as ``acceptedEpoch``.
     what: str
+    """The item's label, such as ``acceptedEpoch``."""
     model: str
+    """Its value in the model."""
     files: str
+    """Its value in the server's files."""
 
 
 @dataclass(frozen=True)
 class Expansion:
     """How a trace was expanded into the steps of real servers."""
 
-    # The options of the model that were changed, with their new values.
     options: Mapping[str, int | str]
-    # Number of steps after the expansion.
+    """The options of the model that were changed, with their new values."""
     steps: int
-    # The numbers of the trace's steps that were omitted or replaced, such as a DIFF where real servers send SNAP.
+    """The number of steps after the expansion."""
     replaced: tuple[int, ...]
+    """The numbers of the trace's steps that were omitted or replaced, such as a DIFF where real servers send SNAP."""
 
 
 @dataclass(frozen=True)
@@ -95,41 +97,45 @@ class ServerReplayResult:
 class ShrunkDivergence:
     """A shrunk model run whose last step Apache ZooKeeper executes differently."""
 
-    # Description of the last step and of the servers' deviation.
     said: str
+    """A description of the last step and of the servers' deviation."""
     scope: Mapping[str, Any]
     trace: Trace
-    # Seed of the random run that first showed the divergence.
+    """The shrunk trace."""
     seed: int
-    # False if shrinking was interrupted or used up its replay budget.
+    """The seed of the random trace that first showed the divergence."""
     is_shortest: bool
+    """False if shrinking was interrupted or used up its replay budget."""
 
 
 @dataclass(frozen=True)
 class ConformanceResult:
     """The result of a conformance campaign: its coverage and the divergences found."""
 
-    # Description of the servers under test.
     by: str
-    # Number of runs requested.
+    """A description of the servers under test."""
     asked: int
-    # Number of runs replayed to their end or to a divergence.
+    """The number of traces requested."""
     runs: int
+    """The number of traces replayed to their end or to a divergence."""
     steps: int
-    # Execution count of every replayable transition, including zero counts.
+    """The number of steps executed."""
     taken: Mapping[str, int]
-    # Transitions that the harness cannot replay.
+    """The execution count of every replayable transition, including zero counts."""
     untried: tuple[str, ...]
-    # One divergence of each kind.
+    """The transitions that the harness cannot replay."""
     differences: tuple[ShrunkDivergence, ...] = ()
-    # Flaky divergences, which did not recur in a second replay.
+    """One divergence of each kind."""
     unsteady: tuple[str, ...] = ()
-    # The host error of each run that could not be replayed, and so counts neither as conforming nor as diverging.
+    """The divergences that did not recur in a second replay."""
     failed: tuple[str, ...] = ()
+    """The test machine's error for each trace that could not be replayed, and so neither conforms nor diverges."""
     is_interrupted: bool = False
-    # Number of steps after the ends of the runs, until the servers were idle.
+    """Whether the campaign was interrupted."""
     idle_steps: int = 0
-    # For each run that was drawn again: the known deviation that it entered.
+    """The number of steps after the ends of the traces, until the servers were idle."""
     redrawn: tuple[str, ...] = ()
-    # For each stored run of which only the start was replayed: why the model cannot take its next step.
+    """For each trace that was drawn again, the known deviation that it entered."""
     stopped_early: tuple[str, ...] = ()
+    """For each stored trace that the current model cannot follow to its end, the reason. Such a result is inconclusive.
+    """

@@ -98,14 +98,19 @@ class ScheduleResult:
 
     bug: str
     variant: str
+    """The variant of the bug that the schedule shows."""
     outcome: Outcome
+    """``reproduced``, ``not-reproduced`` or ``undecided``."""
     evidence: tuple[Evidence, ...]
-    # The number of steps that the build executed. It skipped the others.
+    """The observations on which the outcome rests: ``kind``, ``servers``, ``path`` and a quoted ``text``."""
     steps_followed: int
+    """The number of steps that the build executed. It skipped the others."""
     total_steps: int
+    """The number of steps of the schedule; 0 if it only loads a snapshot."""
     departure: Departure | None
-    # Why the outcome is undecided; empty otherwise.
+    """The first step that the build did not execute as the model does: ``number``, ``step`` and ``message``."""
     error: str
+    """Why the outcome is undecided; empty otherwise."""
     seconds: float
 
 
