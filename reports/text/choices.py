@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections import defaultdict
 from datetime import UTC, datetime, timedelta
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.plan import ClientWrites, GivenUpFolder, Loss, Procedure, RecoveryPlan
 
+_SIBLING = re.compile(r"version-2.+")
 MAX_SHOWN_PATHS = 3
 
 
@@ -46,7 +48,7 @@ def list_choice_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
     if any(each.steps[-1].given_up_folders for each in plan.choices):
         yield (
             "Then",
-            "the steps set aside what you give up; move that folder out of the data directory to settle the choice",
+            "the steps set aside what you give up; settle the choice by moving that folder away, as the last step says",
         )
 
 
@@ -160,8 +162,21 @@ def _format_period(first: int, last: int) -> str:
 def describe_settlement(folders: Sequence[GivenUpFolder]) -> str:
     """Return the imperative that keeps a later check from asking for the same choice."""
     servers_by_name: dict[str, list[int]] = defaultdict(list)
+    others: list[str] = []
     for each in folders:
-        # The recording does not show where a copy is on its server.
-        servers_by_name[name_folder(each.path) if each.is_copy else each.path].append(each.server)
-    names = [f"{name} of {format_servers(sorted({*sids}))}" for name, sids in servers_by_name.items()]
-    return f"settle the choice: move {join_with_and(names)} out of dataDir and dataLogDir, to your backup"
+        # The recording does not show where a copy is on its server, so only a sibling of version-2 is known to be
+        # no folder that the server uses.
+        if not each.is_copy:
+            servers_by_name[each.path].append(each.server)
+        elif _SIBLING.fullmatch(name := name_folder(each.path)):
+            servers_by_name[name].append(each.server)
+        else:
+            others.append(each.path)
+    actions = []
+    if names := [f"{name} of {format_servers(sorted({*sids}))}" for name, sids in servers_by_name.items()]:
+        actions.append(f"move {join_with_and(names)} out of dataDir and dataLogDir, to your backup")
+    if others:
+        actions.append(
+            f"leave the logs and snapshots directly in {join_with_and(others)} out of later recordings"
+        )
+    return f"settle the choice: {', and '.join(actions)}"

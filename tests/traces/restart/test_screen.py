@@ -236,3 +236,16 @@ def test_remedies_precede_the_steps_and_name_every_server(faults, remedies, file
 def test_no_remedy_above_the_steps_starts_a_server():
     assert PREPARATIONS.keys() <= ADVICE_TEMPLATES.keys()
     assert [text for text in PREPARATIONS.values() if "start" in text] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("folder", ["version-2.bak", "backup/data/version-2", "."])
+def test_settling_a_choice_moves_no_folder_that_a_server_may_use(folder, tmp_path, capsys):
+    recording = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
+    copy = write_ensemble(tmp_path / "other", [Server(ALL, 1)]) / "s1/version-2"
+    shutil.copytree(copy, recording / "s1" / folder, dirs_exist_ok=True)
+    main(["check", "restart", "--from", str(recording), "--release", "3.8.0", "--keep", "1"])
+    advice = " ".join(capsys.readouterr().out.split()).partition("settle the choice: ")[2]
+    is_sibling = folder == "version-2.bak"
+    assert advice.startswith("move version-2.bak of server 1 out of" if is_sibling else "leave the logs")
+    assert ("move " in advice) == is_sibling
