@@ -103,6 +103,7 @@ _PLAN: Keys = (
     "alternative",
     "ignored_copies",
     "has_earlier_loss",
+    "unloaded_records",
 )
 _OPERATION: Keys = (
     *("client", "function", "key", "expected", "written", "at"),

@@ -24,6 +24,7 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         "alternative": plan.alternative and _serialize_procedure(plan.alternative),
         "ignored_copies": list(plan.ignored_copies),
         "has_earlier_loss": plan.has_earlier_loss,
+        "unloaded_records": list(plan.unloaded_records),
         "needs_choice": plan.needs_choice,
         "kept": plan.kept,
         "choices": [

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.choices import describe_loss, describe_source, list_choice_fields
 from zabcheck.reports.text.plan_steps import describe_steps
 from zabcheck.reports.text.restart import describe_doubts, describe_remedies, list_disk_assumptions
@@ -25,6 +26,14 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
     if plan.has_earlier_loss:
         effect = "a choice may not restore them" if plan.choices else "no step restores them"
         yield "Not used", f"commits were lost earlier, and {effect}; `zabcheck validate` names their copies"
+    elif plan.unloaded_records:
+        yield (
+            "Not used",
+            (
+                f"records in the logs of {format_servers(plan.unloaded_records)} that no server loads and no step "
+                "restores; they may be acknowledged writes if disks were lost or restored, so keep the backup"
+            ),
+        )
 
 
 def introduce_procedure(
@@ -42,7 +51,7 @@ def introduce_procedure(
         return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
     if plan.choices:
         return "Plan", f"to keep {describe_source(procedure)}; restart the clients afterwards"
-    kept = "some server loads" if plan.has_earlier_loss else "some disk has"
+    kept = "some server loads" if plan.has_earlier_loss or plan.unloaded_records else "some disk has"
     text = f"may lose {loss}" if loss else f"keeps every transaction that {kept}"
     if procedure is plan.alternative:
         text += ", even if the pods start together (`--verbose` has a plan with a start order)"

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.traces.disks.forks import find_fork
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.choice_details import ChoiceDescriber
 from zabcheck.traces.restart.choices import keep_choice, name_choices
@@ -122,7 +123,13 @@ class _Planner:
         doubts = tuple(each for each in self._doubts if not self._may_be_removed(each))
         if any(each.kind not in MISSING_DATA_DOUBTS for each in doubts):
             return replace(plan, doubts=doubts)
-        plan = replace(plan, has_earlier_loss=self._problem.may_hide_records and self._shows_loss())
+        plan = replace(
+            plan,
+            has_earlier_loss=self._problem.may_hide_records and self._shows_loss(),
+            unloaded_records=tuple(
+                sid for sid, disk in ensemble.found.items() if self._has_unloaded_records(disk)
+            ),
+        )
         sources = self._list_sources()
         is_undisputed = len(sources) == 1 and self._is_undisputed(sources[0])
         if is_undisputed:
@@ -154,6 +161,14 @@ class _Planner:
         return replace(
             plan, choices=tuple(ranked), doubts=unseen, log_dirs=log_dirs, needs_choice=not is_only_fallback
         )
+
+    def _has_unloaded_records(self, disk: Disk) -> bool:
+        """Return whether a SNAP has replaced logged transactions that no supplied history has."""
+        if not disk.runs or disk.has_records_from(disk.runs[0].first):
+            return False
+        held = self._problem.ranges.values()
+        is_held = all(any(each.first <= run.last <= each.last for each in held) for run in disk.runs)
+        return not is_held or find_fork(disk, disk) is not None
 
     def _may_be_removed(self, doubt: Doubt) -> bool:
         is_unclear = doubt.kind is DoubtKind.UNREAD_FOLDER and self._unclear.issuperset(doubt.servers)
@@ -384,7 +399,7 @@ class _Planner:
         torn = {
             disk.server
             for disk in (kept, *self._disks.values())
-            if disk.cut and disk.last_zxid >= kept.last_zxid
+            if (disk.cut or (disk.is_torn and not disk.ends_in_snapshot)) and disk.last_zxid >= kept.last_zxid
         }
         return Loss(
             tuple(replace(each, may_be_committed=True) for txn, each in ranges.items() if txn not in held),

@@ -88,7 +88,7 @@ class GivenUpFolder:
     path: str
     """The folder."""
     is_copy: bool = False
-    """Whether `path` is that of a copy in the recording. Otherwise the steps create it on the server."""
+    """Whether the files directly in `path` are a copy in the recording. Otherwise the steps create it on the server."""
 
 
 @dataclass(frozen=True)
@@ -242,6 +242,8 @@ class RecoveryPlan:
     """Whether the recording shows or suggests lost commits that a disk may still have, although no server loads them.
     The steps do not restore them.
     """
+    unloaded_records: tuple[int, ...] = ()
+    """The servers whose logs have records that no server loads, because a SNAP has replaced their history."""
     needs_choice: bool = False
     """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices, and a single fallback
     needs no choice.

@@ -235,7 +235,10 @@ def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_p
     later = SOME + zxids(2, 4)
     whole = Server(later, 2, files={"log.100000001": encode_log(later), "log.200000001": None})
     write_ensemble(tmp_path, [whole, whole, Server(later, 2, later[-2], ALL + later[-1:])])
-    assert not check(tmp_path).plan.has_earlier_loss
+    plan = check(tmp_path).plan
+    assert (plan.has_earlier_loss, plan.unloaded_records) == (False, (3,))
+    fields = dict(list_plan_fields(plan))
+    assert ("logs of server 3" in fields["Not used"], "some disk has" in fields["Plan"]) == (True, False)
     probe(tmp_path, ALL[-1], "srvr-before.txt", s3="leader")
     probe(tmp_path, 0, s1=None, s2=None, s3=None)
     fields = dict(list_plan_fields(check(tmp_path).plan))
@@ -464,3 +467,21 @@ def test_a_shared_record_does_not_vouch_for_a_later_snap(has_digests, tmp_path):
     result = check(tmp_path)
     assert result.verdict != "holds"
     assert ("/lost",) in [each.loss.paths for each in result.plan.choices]
+
+
+@pytest.mark.parametrize("has_peers", [True, False])
+def test_a_plan_names_the_logs_of_a_history_that_emptied_servers_have_replaced(has_peers, tmp_path):
+    """Servers 1 and 2 started empty and used epoch 1 again. Server 3 then got a SNAP."""
+    replaced = create_nodes(old := Leader(), "/old", "/older")
+    new = Leader()
+    new.time = 1_780_000_000_000
+    written = create_nodes(new, "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, new, *[(0, written) if has_peers else (0,)] * 2, (written[2], written[3:]))
+    old.write_log(tmp_path / "s3", replaced)
+    assert check(tmp_path).plan.unloaded_records == (3,)
+
+
+def test_a_plan_names_no_logs_if_a_snap_has_only_skipped_records(tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, leader, (0, written), (0, written), (written[2], written[:1], written[3:]))
+    assert check(tmp_path).plan.unloaded_records == ()

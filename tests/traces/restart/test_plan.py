@@ -118,6 +118,13 @@ def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("is_fatal", [True, False])
+def test_a_plan_names_a_torn_record_even_if_the_server_would_skip_it(is_fatal, tmp_path):
+    servers = [Server(SOME, 1), Server(), tear(ALL, is_fatal=is_fatal)]
+    assert check(write_ensemble(tmp_path, servers)).plan.procedure.loss.torn == (3,)
+
+
+@pytest.mark.slow
 def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
     damaged = tear(SOME, following=ALL[4:])
     plan = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged])).plan
