@@ -1,7 +1,6 @@
-"""The logging setups in docs/guides/diagnose.md keep the logs of Apache's releases under ``zkServer.sh``."""
+"""The logging files that docs/guides/diagnose.md links to keep the logs of Apache's releases under ``zkServer.sh``."""
 
 import os
-import re
 import shutil
 import signal
 import subprocess
@@ -19,7 +18,7 @@ from zabcheck.cli.main import main
 from zabcheck.traces.results.guarantees import GUARANTEES
 from zabcheck.traces.results.status import Status
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/diagnose.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).parents[2] / "docs"
 # Maven Central has only the jars of a release, so the script is that of Debian's package.
 SCRIPT = Path("/usr/share/zookeeper/bin/zkServer.sh")
 HINT = "#keep-the-logs"
@@ -30,7 +29,6 @@ class ScriptedEnsemble(Ensemble):
 
     def __init__(self, folder, jars, logging_file):
         super().__init__(folder, jars=sorted(jars.glob("*.jar")))
-        text = re.search(rf"`conf/{logging_file}`:\n\n```\w+\n(.*?)```", GUIDE, re.DOTALL)[1]
         for sid in SIDS:
             home = self.get_home(sid)
             shutil.rmtree(home / "conf")
@@ -40,7 +38,7 @@ class ScriptedEnsemble(Ensemble):
                 (home / "zoo.cfg").read_text().replace("./data", f"{home}/data")
             )
             (home / "zoo.cfg").unlink()
-            (home / "conf" / logging_file).write_text(text)
+            shutil.copy(DOCS / logging_file, home / "conf")
             self.install_scripts(home, jars)
 
     def install_scripts(self, home, jars):

@@ -1,4 +1,9 @@
-"""Carries the findings about data trees through an event file, whose events have no znodes."""
+"""Carries the findings about data trees through an event file, whose events have no znodes.
+
+``zabcheck trace`` checks the trees and the next starts itself, and stores the faults in the header's ``tree_faults``.
+If the events would pass where the recording does not, or a file was unusable, it sets ``has_doubtful_files``, and the
+export is at best inconclusive.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 No step may start or restart a joiner, which exits because its own configuration does not list it. No step may restart a
 running voter, which can forget the pending configuration, with which a stopped voter may later form a second quorum.
+
+A voter deletes ``zoo.cfg.dynamic.next`` at its first restart, and forgets the change at its second. The only voter of
+an ensemble may be restarted if its log and data directory, and those of each joiner, show that no joiner has a later
+epoch or zxid.
 """
 
 from __future__ import annotations

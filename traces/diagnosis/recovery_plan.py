@@ -1,4 +1,9 @@
-"""Decides whether a recording needs a recovery plan, and takes it from `zabcheck.traces.restart`."""
+"""Decides whether a recording needs a recovery plan, and takes it from `zabcheck.traces.restart`.
+
+If no quorum serves and the data directories are supplied, a start is advised only as part of a plan. Without them, the
+advice assumes that no disk was lost or restored, or is only a backup if the logs contradict that. The status is at best
+inconclusive while the operator must choose, or while no server may start.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Root cause analysis of a violation: orders the findings by time and locates the first faulty step."""
+"""Root cause analysis of a violation: orders the findings by time and locates the first faulty step.
+
+That step is the first that violates the protocol or, if its note says "probably", an earlier one that may explain the
+violation.
+"""
 
 from __future__ import annotations
 

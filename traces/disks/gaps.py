@@ -1,4 +1,8 @@
-"""Finds the disks whose replay skips the end of an epoch, which their zxids alone do not show."""
+"""Finds the disks whose replay skips the end of an epoch, which their zxids alone do not show.
+
+Without digests, a gap that all disks share shows only if one of the next `MAX_COMPARED_RECORDS` transactions touches a
+znode that the missing ones changed, or creates a sibling of a znode that they created.
+"""
 
 from __future__ import annotations
 

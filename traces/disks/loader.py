@@ -8,6 +8,9 @@ reference counts of the ACL keys. The defects need one of two things, so most sn
   too low, and no key changes its meaning.
 * Replay deletes a znode that has children in the snapshot. Those stay in the node map as *orphans*. Both the parent
   and the children were then created after that deletion, while the snapshot was being written.
+
+For example, if a client deletes ``/a`` and then creates ``/a`` and ``/a/c`` during a snapshot, 3.9.5 unlinks ``/a/c``.
+The prediction omits ZOOKEEPER-3145, in which replaying a ``closeSession`` can leave a wrong Stat, data or ACL.
 """
 
 from __future__ import annotations

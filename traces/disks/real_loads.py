@@ -1,4 +1,9 @@
-"""Compares the tree that a real build of ZooKeeper loads from a disk with the one that it should load."""
+"""Compares the tree that a real build of ZooKeeper loads from a disk with the one that it should load.
+
+The paths, data, ACLs and Stats are compared. The build only loads snapshots and logs. The effect of epoch files,
+misplaced files and corrupt files, and what a leader would add or truncate, are still predicted, for the build's release
+or for ``--release``. A stored result, or a test generated from it, does not run the build again.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Finds the logged operations that a release does not apply, as after a rollback or during an upgrade.
 
 ``DataTree.processTxn`` abandons a multi at an unknown type, keeps its earlier operations, and logs that only at DEBUG.
+
+If a multi creates ``/a`` with ``create``, ``/b`` with ``create2``, and then ``/c``, release 3.8.1 replays only ``/a``.
+A validation reports the loss while the server runs the older release and keeps an earlier snapshot with all later logs.
 """
 
 from __future__ import annotations

@@ -8,6 +8,14 @@
 
 The prediction assumes a member of an ensemble with the default ``snapshot.trust.empty``, whose ``jute.maxbuffer``
 admits its intact records.
+
+These directories start only on some releases:
+
+- The last log is empty: 3.9.3 and later, which delete it.
+- Transactions are missing within an epoch: up to 3.9.3, with an incomplete tree.
+- ``currentEpoch`` is older than the log: 3.5.10, 3.6.3, 3.7.1, their later patches, and 3.8 and later if
+  ``currentEpoch.tmp`` exists; 3.4.6 to 3.4.14 if ``updatingEpoch`` exists.
+- There are logs, but no snapshot: up to 3.5.2.
 """
 
 from __future__ import annotations

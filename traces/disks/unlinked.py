@@ -1,4 +1,13 @@
-"""Compares the trees of two disks that no log links, as after a purge. Only their Stats can show two histories."""
+"""Compares the trees of two disks that no log links, as after a purge. Only their Stats can show two histories.
+
+The last write that both trees show *confirms* the transactions before it. The operator must choose in these cases:
+
+- The Stats conflict.
+- The newer tree lacks a persistent znode of the older one, because a lost znode looks like a deleted one. For a copy,
+  which no start touches, this applies only if the znode's creation is not confirmed.
+- The servers' logs show a lost or restored disk or a digest mismatch, or an epoch's times contradict its zxids. Every
+  missing znode and every unconfirmed write then counts.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Collects the clues of an absence, and selects and merges those of a disruption into its causes."""
+"""Collects the clues of an absence, and selects and merges those of a disruption into its causes.
+
+Different faults can leave the same evidence. A server that restarts behind a firewall can look like a partition, and a
+missing ``myid`` like damaged data. If all servers were paused, only one may be named.
+"""
 
 from __future__ import annotations
 

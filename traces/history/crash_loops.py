@@ -2,6 +2,10 @@
 
 A *crash* is a fatal error, or a start that no fatal error precedes. A *run* lasts from one crash to the next. The
 loop is over when the current run has come further than the earlier ones, or has lasted much longer.
+
+Three restarts after fatal errors make a loop, and so do five quick restarts without an error, as under the OOM killer.
+An ordinary rolling restart does not. A run has lasted long enough after twice the longest interval between the crashes,
+within `MIN_RECOVERY_SECONDS` and `MAX_RUN_SECONDS`.
 """
 
 from __future__ import annotations

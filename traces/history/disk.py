@@ -3,6 +3,9 @@
 A server restarts with all that it had synced, unless a synchronization shortened its log. If a text log shows less, the
 disk was replaced by an older one, or files were lost or damaged. A server's own trace lists every sync, so
 `RestartRule` checks that.
+
+ZooKeeper skips an empty snapshot silently. Once that file is gone, the server seems to have started with an empty or
+older data directory, unless its log shows that it was killed while it overwrote the file.
 """
 
 from __future__ import annotations

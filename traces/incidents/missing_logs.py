@@ -5,6 +5,8 @@ logged each commit, and a purge keeps all logs since the oldest snapshot. So log
 every server's first log, although a quorum keeps an older one. Replacing each disk of an idle ensemble in turn looks
 the same, unless the text logs show the SNAPs. If a minority has kept its logs, the files of each other server must show
 the loss by themselves, or the minority must have a record that the next epoch omits.
+
+The loss shows only if a snapshot has a transaction. Without the server logs, the new epoch must have one too.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 Such a log begins with a start from a disk that has data, so the server ran before. This only qualifies a result: it
 decides no status and no guarantee.
+
+None of its files continues across a later start. If that leaves a leader change undecided, a healthy result warns of
+the voter, and says ``healthy since`` the time at which the last such voter began to serve. ``collect`` gives the same
+warning, unless its archive takes too long to validate.
 """
 
 from __future__ import annotations

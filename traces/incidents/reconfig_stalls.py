@@ -1,4 +1,13 @@
-"""Detects a reconfiguration that stops the service although quorums of both configurations run."""
+"""Detects a reconfiguration that stops the service although quorums of both configurations run.
+
+A stalled election is named only while it lasts, from a voter's INFO log of release 3.6 or later. A stopped joiner looks
+like a stopped voter unless the recording has its vote, or both the old and the pending configuration.
+
+A stalled promotion needs the pending configuration, as a file or in a data directory, and either the previous one or a
+log in which the server joins as an observer. A probe or the leader's log must also show the loss of the follower, which
+the leader notices within ``syncLimit``. Once the voter has rejoined, the status is inconclusive until the observer has
+become a follower, or a data directory or probe shows that the promotion has committed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Relates the predicted recovery of each data directory to what the logs and probes show about its server."""
+"""Relates the predicted recovery of each data directory to what the logs and probes show about its server.
+
+- A server that cannot start is an outage, or a violation if its epoch files contradict its transaction log. It is
+  inconclusive if the server still serves, or if the answer depends on an unknown release.
+- A start without some transactions is inconclusive, or a violation for a gap in an undamaged log.
+- A start with all transactions is healthy despite a damaged file, usually with a warning.
+"""
 
 from __future__ import annotations
 

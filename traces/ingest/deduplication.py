@@ -3,6 +3,8 @@
 Using both sources would duplicate every event. The first event file wins, because it is at least as detailed: it
 was either converted from the raw files by ``zabcheck trace`` or written by zabcheck's own server. A skipped log may
 come from another period, when other software ran in the same folder, so that server's log is marked as incomplete.
+
+The status is at best inconclusive if a skipped disk has other transactions or snapshots than the event file.
 """
 
 from __future__ import annotations

@@ -4,6 +4,10 @@ A server reads its list only when it starts, so a file may be newer than the pro
 outdated one. The list in force is the one that the latest leader runs with. Another list is harmless if its server
 follows that leader or is known to be stopped, or if it is one of too few removed servers for a quorum, and has been
 silent since the others restarted. Otherwise, the lists conflict.
+
+Suppose that ``server.4`` was added only on server 1. If its log shows it following the leader, the status is healthy,
+with a note. Without that log, server 1 may be forming another quorum, so the status is inconclusive, and no start is
+advised. If all files agree, their list is usually assumed to be in use.
 """
 
 from __future__ import annotations

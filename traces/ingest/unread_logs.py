@@ -1,6 +1,9 @@
 """Finds the unread files, and unread ends of files, that may hold the end of a server's log and rule out `healthy`.
 
 Timestamps decide if they can be decoded. Names decide the rest.
+
+Such a file is cut short, binary, or compressed other than by gzip. Hidden files, GC and audit logs, and older rotations
+do not count. Garbage at the end of a large log can go unnoticed if the log is gzipped, archived or in UTF-16.
 """
 
 from __future__ import annotations

@@ -1,4 +1,20 @@
-"""Decides which transactions on the disks of a stopped ensemble may be committed."""
+"""Decides which transactions on the disks of a stopped ensemble may be committed.
+
+A transaction is committed if a quorum has it on disk or in backups, if an observer has it, or if a probe showed it. It
+is also committed if one of these follows it in a log: a transaction of a later epoch; a session's creation and first
+request; or more requests than can have been in flight at once.
+
+It *may be committed* if it is only in a backup, or if the servers that have it or may have lost it form a quorum. A
+server may have lost it if:
+
+- its disk is empty, missing or damaged;
+- it has no transaction log, or that log ends in a partly written record; or
+- its disk looks restored: its INFO log shows later data, or its ``currentEpoch`` is below that of a disk with the
+  transaction.
+
+Once a quorum has joined a later epoch that omits only a part of the history, dropping that part is no harm, but needs
+the operator's choice.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Finds the epochs that a stopped ensemble has used and established, also on disks that are gone."""
+"""Finds the epochs that a stopped ensemble has used and established, also on disks that are gone.
+
+An epoch that wrote nothing may have left a sign in an epoch file, a file name, a log or a probe. A damaged epoch file
+can look like such a sign. If a restore has erased every sign, the plan keeps the transactions that the epoch discarded.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,11 @@
 If one history has every supplied transaction, and no later epoch omits any of them, the plan keeps that history.
 Otherwise the operator chooses. No file shows whether an omitted transaction was committed: a harmless failover and a
 lost disk can leave the same ones.
+
+Suppose that only server 3 has the last transactions of epoch 1. The plan keeps them if no server has joined a later
+epoch. It is a choice if another server has joined epoch 2 without them, or if epoch 2 has purged the logs that show
+where it began and its tree has no write from the end of epoch 1. It is also a choice if only a copy has them, because
+the restore may be deliberate. Records that a SNAP superseded do not count.
 """
 
 from __future__ import annotations

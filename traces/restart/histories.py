@@ -1,4 +1,9 @@
-"""Compares the histories of two sources: the client writes that only one has, and which of them served last."""
+"""Compares the histories of two sources: the client writes that only one has, and which of them served last.
+
+A *client write* is a successful request that created, changed or deleted a znode; sessions and expiries do not count.
+Its time is that of the leader's clock. If logs were purged, only a lower bound or the paths are known. A history counts
+as having served last only if the epochs or the times of the records show it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Finds the znodes that a tree has lost. All the trees that the servers load may have, so older snapshots count too."""
+"""Finds the znodes that a tree has lost. All the trees that the servers load may have, so older snapshots count too.
+
+That needs the log with the znode's creation or an older snapshot with the znode, and all later logs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""Runs the model ``restart``, and groups its outcomes by start order."""
+"""Runs the model ``restart``, and groups its outcomes by start order.
+
+An order does harm if, in some run, a leader lacks a transaction that may be committed (``KeepsCommits``), a server
+serves another tree than its leader (``SameTrees``), or a server has accepted a later epoch than the leader's and cannot
+join (``AllJoin``).
+
+The harm can be overstated. The model tries both DIFF and SNAP, and adds one client write; harm that depends on these is
+marked ``in some runs``. Servers that are predicted to diverge may differ only in a client session, or not at all,
+because a real server exits if it cannot truncate its transaction log.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Finds the servers that would start with another server list than the search assumes.
 
 The user's zoo.cfg says which list is right, but changes no server: each still loads its own.
+
+A server that stays down, or that has been removed, may keep its own list.
 """
 
 from __future__ import annotations

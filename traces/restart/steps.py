@@ -2,6 +2,10 @@
 
 A copy goes to a sibling of ``version-2``, and is verified before any folder is renamed. All copies precede all renames,
 so a server can supply files for its own replacement.
+
+The swap command compares the copy with the collected files by ``sha256sum``. It acts only once, so that it cannot
+overwrite newer writes, and not at all if the target has joined a later epoch since the collection. A log is truncated
+only if it equals the collected one.
 """
 
 from __future__ import annotations

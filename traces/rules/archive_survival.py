@@ -1,4 +1,10 @@
-"""Finds out whether the commits in an earlier archive are in the ensemble's last history."""
+"""Finds out whether the commits in an earlier archive are in the ensemble's last history.
+
+They have survived if a later transaction log still has the last of them, every epoch since has started with it, and the
+data trees agree. They are lost if the later history or tree contradicts the archive. Unless they have survived,
+``CommittedSurvives`` is not reported to hold. Only an earlier archive reveals that every server's data was replaced
+before its oldest remaining snapshot.
+"""
 
 from __future__ import annotations
 

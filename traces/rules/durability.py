@@ -2,6 +2,19 @@
 
 `commits` defines a commit. A disk may have been copied before its server's log ends, so only a commit that an epoch
 started with, or that a client observed, is required on a quorum of the final disks.
+
+A loss goes unnoticed if the evidence of the commit is gone:
+
+- Records that are lost from the end of one server's log look uncommitted, unless a snapshot or a server log shows their
+  commit. Data directories show an epoch only once it has a transaction.
+- Servers that were killed and restored, or that lost all volumes and logs, may leave no sign unless an earlier client
+  tries to reconnect.
+- Rotation may have removed the server logs of an election, and a purge the first transactions of the new epoch from
+  every disk. The guarantees are then not reported to hold.
+- Without the log of a new leader, a loss shows only if a learner synchronized with it before its first commit.
+- A transaction that was lost before a snapshot is detected only if the records before and after it remain in a log.
+- Files that were deleted under a running server are noticed only with its ``srvr`` probe, and only if no record of its
+  epoch remains.
 """
 
 from __future__ import annotations

@@ -10,6 +10,11 @@ ZOOKEEPER-1549                a snapshot that is named after the write
 
 The server's log shows the place when the server reloads its database after the TRUNC. Its disk shows it until the next
 snapshot. None of these bugs explains a TRUNC of a committed write.
+
+The log must be an INFO log of release 3.6 or later. ZOOKEEPER-1549 needs it. ``trunc-after-snap`` needs it, or the
+server's disk and another's. ``snapshot-during-shutdown`` needs both disks, and is only suspected from the log; with it,
+the status is diverged, but ``UncommittedDiscarded`` stays undecided. No bug is named if a commit of the same epoch was
+lost, and only ``trunc-after-snap`` if such a loss is suspected.
 """
 
 from __future__ import annotations

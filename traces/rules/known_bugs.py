@@ -2,6 +2,9 @@
 
 A rule names the bug that typically produces what it saw. That is only a candidate: the server at fault must have run
 a release that has the bug when the fault can have happened.
+
+An unknown release may have any bug. A vendor's build counts as its base release, so a report may name a bug that the
+vendor has fixed.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The other rules find the violations. A change at which they find none holds only with positive evidence: for the first
 guarantee, a bound on the commits before it; for the second, a comparison of histories across it.
+
+Votes bound the commits (see `witnesses`); an omitted proposal then needs logs of release 3.5 or later. If a server's
+``version-2`` was replaced while it ran, the change is undecided while that disk lacks the new epoch's writes. The
+replacement is invisible once the server has opened another transaction log.
 """
 
 from __future__ import annotations
