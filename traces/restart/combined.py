@@ -160,6 +160,9 @@ def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]
 
 def has_one_history(combined: Disk, holder: Disk, others: Sequence[Disk]) -> bool:
     """Return whether all files of a combined disk may be from the holder's history. Their zxids cannot show that."""
+    fuzzy_end = combined.snapshot_end
+    if combined.snapshot_zxid < fuzzy_end <= combined.last_zxid and not combined.has_record(fuzzy_end):
+        return False  # the snapshot has a write that the logs omit
     # The snapshot of the empty tree belongs to every history.
     names = {file.name for file in combined.files if combined.snapshot_zxid or file is not combined.snapshot}
     givers = (

@@ -162,7 +162,9 @@ class HistoryComparer:
 
     def _may_hide_fork(self, one: Disk, other: Disk) -> bool:
         """Return whether the trees differ, and no common record shows up to where the zxids mean the same."""
-        return self._ensemble.are_rivals(one, other) and not share_record(one, other)
+        if share_record(one, other):
+            return False
+        return self._ensemble.are_rivals(one, other) or self._find_fork(one, other) is not None
 
     def _find_own_writes(self, holder: Disk, other: Disk) -> OwnWrites:
         """Return the client writes of ``holder`` that ``other`` lacks."""

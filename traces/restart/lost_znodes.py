@@ -35,7 +35,7 @@ def find_better_tree(reader: DiskReader, disk: Disk, supplied: Sequence[Disk]) -
                 continue
             fits_digests = disk.mismatch and not older.mismatch
             is_better = fits_digests or (
-                not list_lacking(older, disk) and has_lost_znodes(disk, older, supplied)
+                not list_lacking(older, disk) and _lacks_undeleted_znodes(disk, older, supplied)
             )
             if is_better and has_one_history(older, disk, supplied):
                 return older
@@ -103,9 +103,13 @@ def list_lacking(disk: Disk, other: Disk) -> list[str]:
 
 
 def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
+    """Return whether a disk lacks znodes of the other, and not even a lost log may have deleted them."""
+    may_lack_log = other.mismatch and may_follow_lost_log(other.mismatch.zxid, other.links, disk.links)
+    return not may_lack_log and _lacks_undeleted_znodes(disk, other, supplied)
+
+
+def _lacks_undeleted_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
     """Return whether a disk lacks znodes of the other, has applied their creates, and nothing suggests a delete."""
-    if other.mismatch and may_follow_lost_log(other.mismatch.zxid, other.links, disk.links):
-        return False  # that log may have the deletes
     own, whole, last = disk.read_stats(), other.read_stats(), disk.covered_or_logged_zxid
     lost = {path: whole[path] for path in list_lacking(disk, other)}
     parents = {path: parent for path in lost if (parent := get_parent_path(path)) in own}
