@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from zabcheck.checker.result import SUITE_NAME, NoteKind, RemarkKind
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.commands.checklist import (
     MAX_NAMED_IN_HEADLINE,
     build_checklist,
@@ -30,7 +31,6 @@ from zabcheck.reports.tty.console import QUALIFICATIONS, print_wrapped
 from zabcheck.reports.tty.size_estimate import SLOW_GROWTH, estimate_remaining_states
 from zabcheck.reports.tty.summary import Field, Summary, choose_layout, describe_incomplete
 from zabcheck.reports.tty.trace import format_conclusion, print_trace_summary
-from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

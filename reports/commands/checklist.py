@@ -9,10 +9,10 @@ from rich.cells import cell_len
 from rich.text import Text
 
 from zabcheck.checker.result import SUITE_NAME, format_names
+from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import wrap_text
-from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator, Sequence

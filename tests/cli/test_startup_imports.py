@@ -1,9 +1,10 @@
-"""Importing zabcheck, ``--version`` and ``--help`` load only a few modules, and ``validate`` only what it uses."""
+"""Importing zabcheck, ``--version`` and ``--help`` load only a few modules, and commands only what they use."""
 
 from __future__ import annotations
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -61,3 +62,26 @@ def test_validate_imports_only_what_it_uses() -> None:
     )
     assert "zabcheck.traces.rule_engine" in modules
     assert UNUSED_BY_VALIDATE.intersection(modules) == set()
+
+
+LIST_MODULES_AFTER_CHECK = """
+import sys
+from zabcheck.cli.main import main
+assert main(["check", *sys.argv[2:]]) == int(sys.argv[1])
+print(*sys.modules)
+"""
+REPORTS = "--json r.json --html r.html --junit r.xml --sarif r.sarif --markdown r.md"
+
+
+@pytest.mark.parametrize(
+    ("options", "status"), [("", 0), ("--variant hasty", 1), (f"--variant hasty --verbose {REPORTS}", 1)]
+)
+@pytest.mark.usefixtures("in_tmp_path")
+def test_a_check_of_a_users_model_does_not_import_the_zookeeper_model(options: str, status: int) -> None:
+    model = str(Path(__file__).parents[1] / "model/two_phase_commit.py")
+    command = [sys.executable, "-c", LIST_MODULES_AFTER_CHECK, str(status), model, *options.split()]
+    modules = (
+        subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()[-1].split()
+    )
+    assert "zabcheck.reports.commands.check_summary" in modules
+    assert [name for name in modules if name.startswith("zabcheck.model.zookeeper")] == []

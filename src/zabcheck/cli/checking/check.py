@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import shlex
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
+from zabcheck.api import reads_recording
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.dsl.scope import format_flags
@@ -40,6 +42,9 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult
+    from zabcheck.cli.checking.search_runner import OwnReport
+    from zabcheck.traces.results.restart_check import RestartCheck
 
 # Unlike the time limit, these limits count the saved states, so an unchanged command would stop at the same place.
 _CHANGE_BY_STOP_CAUSE = {
@@ -124,8 +129,16 @@ def _run_suite(arguments: Sequence[str]) -> int:
         args, queries = parse_suite(build_parser(), arguments)
     test_file = check_test_destination(args)
     writer, charts = open_reports(args)
-    result, query = search_suite(args, queries) if queries else replay_release(args)
-    report_result(args, query, result, writer, charts)
+    if queries:
+        result, query = search_suite(args, queries)
+        report_result(args, query, result, writer, charts)
+    else:
+        from zabcheck.cli.checking.zookeeper_reports import build_release_report
+
+        result, query = replay_release(args)
+        report_result(
+            args, query, result, writer, charts, build_own=partial(build_release_report, args, result)
+        )
     if test_file and result.counterexample and result.counterexample.property not in query.model.properties:
         print_stderr("zabcheck: note: no test was written, because a test cannot check refinement")
     else:
@@ -164,7 +177,9 @@ def _run_search(arguments: Sequence[str]) -> int:
             print_stderr(f"  {format_command(args, '--compose')}")
     writer, charts = open_reports(args)
     result = search(args, query)
-    report_result(args, query, result, writer, charts)
+    report_result(
+        args, query, result, writer, charts, build_own=partial(_build_own_report, args, query, result)
+    )
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
             defer_error(UsageError(note.detail))
@@ -173,6 +188,14 @@ def _run_search(arguments: Sequence[str]) -> int:
     if is_saved and is_stopped(result) and not args.quiet:
         _suggest_resuming(args.checkpoint, result.stop_reason)
     return STATUS_BY_VERDICT[result.verdict]
+
+
+def _build_own_report(args: argparse.Namespace, query: Query, result: CheckResult) -> OwnReport | None:
+    if not reads_recording(query.model):
+        return None
+    from zabcheck.cli.checking.zookeeper_reports import build_restart_report
+
+    return build_restart_report(args, query, cast("RestartCheck", result))
 
 
 def _suggest_resuming(checkpoint: str, reason: StopReason | None) -> None:

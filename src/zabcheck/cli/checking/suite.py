@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
     from zabcheck.cli.arguments import CommandParser
     from zabcheck.model.zookeeper.presets.suite import SuiteScope
+    from zabcheck.traces.results.release_check import ReleaseCheck
 
 
 def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argparse.Namespace, list[Query]]:
@@ -39,7 +40,7 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
     return args, prepare_suite(scope, parse_search_options(vars(args)), args.variant)
 
 
-def replay_release(args: argparse.Namespace) -> tuple[CheckResult, Query]:
+def replay_release(args: argparse.Namespace) -> tuple[ReleaseCheck, Query]:
     """Check the release against the zoo.cfg. Return the result, and the query in which its trace replays."""
     from zabcheck.checks.release import check_release
 
