@@ -9,7 +9,6 @@ import sys
 from collections import deque
 from typing import TYPE_CHECKING, Self, TextIO
 
-from rich.live import Live
 from rich.text import Text
 
 from zabcheck.checker.result import SuiteProgress
@@ -28,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from rich.console import Console
+    from rich.live import Live
 
     from zabcheck.checker.result import Progress
 
@@ -188,6 +188,8 @@ class LiveReporter(ProgressReporter):
         self._title = title
         self._estimator = RateEstimator()
         self._last_redraw_at = -1.0
+        from rich.live import Live  # noqa: PLC0415 - needed only on a terminal
+
         self._live: Live | None = Live(
             console=console,
             auto_refresh=False,

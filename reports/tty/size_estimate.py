@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import math
 from itertools import pairwise
-from statistics import fmean, linear_regression
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -28,6 +27,8 @@ def estimate_remaining_states(levels: Sequence[int], growth: float = 1) -> float
     """
     if len(levels) < FIT_WINDOW + 1 or min(levels[-FIT_WINDOW - 1 :]) <= 0:
         return None
+    from statistics import fmean, linear_regression  # noqa: PLC0415 - a small search needs no estimate
+
     log_sizes = [math.log(n) for n in levels[-FIT_WINDOW - 1 :]]
     ratios = [b - a for a, b in pairwise(log_sizes)]
     if max(fmean(ratios[-3:]), ratios[-1]) >= math.log(growth):

@@ -146,11 +146,14 @@ def _find_refinement_violation(query: Query, trace: Trace) -> RefinementViolatio
 
     The check does not apply to models without a refinement mapping, or to quorum systems without intersection.
     """
-    from zabcheck.model import shipped  # noqa: PLC0415 - as above
-    from zabcheck.model.abstract.refinements import REFINEMENTS  # noqa: PLC0415
+    from zabcheck.model import ZOOKEEPER_MODELS, shipped  # noqa: PLC0415 - as above
 
     name = query.model.base.name
-    if name not in REFINEMENTS or query.model.base is not shipped(name):
+    if name not in ZOOKEEPER_MODELS or query.model.base is not shipped(name):
+        return None
+    from zabcheck.model.abstract.refinements import REFINEMENTS  # noqa: PLC0415 - imports the ZooKeeper model
+
+    if name not in REFINEMENTS:
         return None
     from zabcheck.checker.counterexample.replay import replay_trace  # noqa: PLC0415
     from zabcheck.checker.proof.refinement import check_refinement_of_run  # noqa: PLC0415
