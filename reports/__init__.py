@@ -8,5 +8,5 @@ Functions are named by their effect: ``format_*`` and ``describe_*`` return text
 ``serialize_*`` return JSON values, and ``print_*`` write to a console.
 
 May import the result and event types of ``checker``, ``traces`` and ``conformance``, the quorum types of ``model`` and
-``formats``, and rich, jinja2, markupsafe, msgspec and networkx.
+``formats``, the catalog of properties, and rich, jinja2, markupsafe, msgspec and networkx.
 """

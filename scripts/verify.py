@@ -41,7 +41,7 @@ NEXT_COMMANDS = (
     ("Lost write", f"zabcheck explore {FOLDER}/lost-write.json"),
     ("Diagnosis", f"zabcheck validate {FOLDER}/servers"),
     ("Known bugs", f"zabcheck releases {NEWEST_RELEASE}"),
-    ("Full suite", "zabcheck check"),
+    ("Suite", "zabcheck check"),
 )
 
 
@@ -135,7 +135,7 @@ class Verification:
             return Summary("failed", "a result is not the expected one", tuple(self.failures))
         return Summary(
             "passed",
-            "every result is the expected one. This is not the full suite",
+            "every result is the expected one. This is not the standard suite",
             (Field("Note", "`holds` covers the model in these bounds; no release has the fixes"),),
             next_commands=(("Set up", ". .venv/bin/activate"), *NEXT_COMMANDS),
         )

@@ -87,4 +87,6 @@ def test_a_refinement_check_warns(capsys, tmp_path):
 def test_a_full_screen_keeps_the_warning(capsys):
     assert main(["check", "zookeeper", "--servers", "2"]) == 0
     printed = " ".join(capsys.readouterr().out.split())
-    assert "Warning: with other bounds, known bugs violate CommittedSurvives, UncommittedDiscarded" in printed
+    assert (
+        "Warning: with other bounds, known bugs violate both guarantees and can lose a committed" in printed
+    )

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats
 
 EXEMPT_AT_BOUND = "required only from states with spare bounds"
-BOUNDED_LIVENESS = "liveness beyond the bounds: a bound disables a step, which can hide a livelock"
+BOUNDED_LIVENESS = "liveness beyond the bounds, which can hide a livelock"
 SYMMETRIC = (
     "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
     "permutations of the ids (omit --resume to test all)"

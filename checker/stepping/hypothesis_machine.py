@@ -68,7 +68,7 @@ def state_machine(
         warnings.warn(f"selecting {query.labels[name]} has no effect, because {reason}", stacklevel=2)
     if not (checked or query.options.properties):
         warnings.warn(
-            "the machine checks no property, because none is about safety in this scope", stacklevel=2
+            "the machine checks no property, because none is about safety within these bounds", stacklevel=2
         )
     instances = selection.transitions
     printed: set[str] = set()

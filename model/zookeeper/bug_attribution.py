@@ -65,7 +65,7 @@ def attribute_known_bugs(
         if bug.name not in causes and (options := _list_missing_options(scope, bug, bug.needs))
     ]
     if hidden:
-        yield Remark(RemarkKind.NOT_COVERED, _format_hidden_bugs(scope.release, hidden))
+        yield Remark(RemarkKind.NOT_COVERED, _format_hidden_bugs(scope.release, hidden), lists_bugs=True)
 
 
 @model.pass_remarks

@@ -16,7 +16,7 @@ from zabcheck.model.zookeeper.catalog.bugs import (
     find_bugs,
 )
 from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
-from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS
+from zabcheck.model.zookeeper.catalog.switches import SWITCH_SETTINGS, describe_switch_setting
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.scope import model
 
@@ -61,8 +61,7 @@ for _bug in (*BUGS, *MUTANTS):
     )
 
 for _setting, (_switch, _value) in SWITCH_SETTINGS.items():
-    _sentence = f"The switch {_setting.replace('=', ' is set to ')}, overriding the release."
-    _register(_setting, _sentence, {_switch: _value})
+    _register(_setting, describe_switch_setting(_switch, _value), {_switch: _value})
 
 
 def _explain_unavailable(issue: str) -> tuple[str, str]:
@@ -82,7 +81,10 @@ for _issue in (*UNMODELED_BUGS, *(alias for bug in (*BUGS, *UNMODELED) for alias
         model.unavailable_variants[_name] = _explain_unavailable(_issue)
 
 
-@model.variant("log-writes-fail=yes", "Alias of stops-when-log-fails=no, with at least one write failure.")
+@model.variant(
+    "log-writes-fail=yes",
+    "A server keeps running after a failed log write, and at least one write can fail (as stops-when-log-fails=no).",
+)
 def _fail_log_writes(scope: Scope) -> Scope:
     # Queries that use this name predate the bound on failed log writes, and store write_failures=0.
     return model.varied(

@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 
-from zabcheck.checker.result import SUITE_NAME, NoteKind, RemarkKind
+from zabcheck.checker.result import SUITE_NAME, NoteKind, RemarkKind, format_names
 from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 from zabcheck.reports.commands.checklist import (
     MAX_NAMED_IN_HEADLINE,
     build_checklist,
+    describe_inapplicable,
+    list_inapplicable,
     list_main_properties,
     print_checklist,
 )
@@ -37,7 +39,7 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from zabcheck.checker.result import CheckResult, KnownBug, Trace
+    from zabcheck.checker.result import CheckResult, KnownBug, Remark, Trace
 
 # How a counterexample ends, by property kind; for all other kinds the property "is false".
 _LIVENESS_FAILURES = {
@@ -88,12 +90,33 @@ def list_quiet_warnings(result: CheckResult) -> tuple[str, ...]:
     return tuple(remark.format_brief(result.labels, is_complete=True) for remark in remarks)
 
 
+def _list_counted_remarks(result: CheckResult) -> list[Remark]:
+    """Return the remarks that only say why properties of `list_inapplicable` were not checked or exercised."""
+    inapplicable = set(list_inapplicable(result)) - set(result.undecided)
+    return [
+        remark
+        for remark in result.typed_remarks
+        if remark.kind in (RemarkKind.VACUOUS, RemarkKind.NOT_CHECKED)
+        and remark.properties
+        and inapplicable.issuperset(remark.properties)
+    ]
+
+
+def describe_counted_caveats(result: CheckResult) -> dict[str, Any]:
+    """Return what a gate needs to count the properties of features that are switched off, as a summary does."""
+    remarks = _list_counted_remarks(result)
+    return {
+        "counted_caveats": [str(label_remark(each, result.labels, is_complete=True)) for each in remarks],
+        "inapplicable": describe_inapplicable(result),
+    }
+
+
 def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]) -> Summary:
     """Return the summary with ``commands``. If it is too long, omit the gaps of vacuous properties.
 
-    A vacuous pass also shortens the warnings of known violations and, if that is not enough, omits the commands.
+    If that is not enough, a vacuous pass omits the commands.
     """
-    summary = replace(summarize_check(result), next_commands=commands)
+    summary = _merge_known_violations(replace(summarize_check(result), next_commands=commands), result)
     vacuous = {name for name, outcome in result.properties.items() if outcome.vacuous}
     optional = {
         label_remark(remark, result.labels)
@@ -103,23 +126,27 @@ def fit_check_summary(result: CheckResult, commands: tuple[tuple[str, str], ...]
         and vacuous.issuperset(remark.properties)
     }
     shorter = replace(summary, caveats=tuple(field for field in summary.caveats if field not in optional))
-    if result.vacuous:
-        shorter = _merge_known_violations(shorter, result)
     shortest = replace(shorter, next_commands=()) if result.vacuous and not result.trace else shorter
     # If none fits, omitting the lines gains nothing.
     return choose_layout((summary, shorter, shortest, summary)) if shortest != summary else summary
 
 
 def _merge_known_violations(summary: Summary, result: CheckResult) -> Summary:
-    """Replace the warnings on violations in other bounds by one that names only the properties."""
+    """If known bugs violate several properties in other bounds, replace all lines on such bugs by one warning."""
     known = [r for r in result.typed_remarks if r.kind is RemarkKind.KNOWN_VIOLATION and r.properties]
-    if not known:
+    names = tuple(dict.fromkeys(name for remark in known for name in remark.properties))
+    if len(names) < 2:
         return summary
-    names = tuple(name for remark in known for name in remark.properties)
-    merged = replace(known[0], brief="with other bounds, known bugs violate {}", properties=names)
-    replaced = {label_remark(remark, result.labels) for remark in known}
+    violated = (
+        "both guarantees" if {*names} == {*STATEMENT_BY_GUARANTEE} else format_names(names, result.labels)
+    )
+    faults = (result.properties[name].fault for name in STATEMENT_BY_GUARANTEE if name in names)
+    harm = next((f" and can {fault}" for fault in faults if fault), "")
+    text = f"with other bounds, known bugs violate {violated}{harm}; see `zabcheck releases {result.scope['release']}`"
+    hidden = (remark for remark in result.typed_remarks if remark.lists_bugs)
+    replaced = {label_remark(remark, result.labels) for remark in (*known, *hidden)}
     others = (field for field in summary.caveats if field not in replaced)
-    return replace(summary, caveats=(label_remark(merged, result.labels), *others))
+    return replace(summary, caveats=(Field("Warning", text), *others))
 
 
 def _print_body(console: Console, result: CheckResult) -> None:
@@ -144,7 +171,8 @@ def describe_known_bugs(bugs: Iterable[KnownBug]) -> tuple[Field, ...]:
 
 def _explain_vacuity(result: CheckResult) -> Iterator[Field]:
     """Yield why the main properties are vacuous; else why the others are, unless there are many reasons."""
-    remarks = [remark for remark in result.typed_remarks if remark.kind is RemarkKind.VACUOUS]
+    counted = _list_counted_remarks(result)
+    remarks = [r for r in result.typed_remarks if r.kind is RemarkKind.VACUOUS and r not in counted]
     main = {
         *list_main_properties(result),
         *(result.vacuous if result.walks else ()),

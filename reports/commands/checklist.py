@@ -60,23 +60,46 @@ def build_checklist(result: CheckResult) -> Iterator[ChecklistRow]:
     others = {
         name: each for name, each in result.properties.items() if name not in main and each.kind != "goal"
     }
+    inapplicable = list_inapplicable(result)
     holding = {name: each for name, each in others.items() if each.verdict == "holds"}
     if main or len(holding) > MAX_NAMED_IN_HEADLINE:
         if exercised := [each for each in holding.values() if not each.vacuous]:
             yield _count_exercised(result, exercised, {_classify(result.properties[name]) for name in main})
-        if vacuous := [name for name, each in holding.items() if each.vacuous]:
+        if vacuous := [name for name, each in holding.items() if each.vacuous and name not in inapplicable]:
             yield _name_vacuous(result, vacuous)
     coverage_goals = {each.coverage_goal.name for each in result.properties.values() if each.coverage_goal}
     unreached = {name for name, each in result.properties.items() if each.verdict == "unreached"}
-    is_suite = result.model == SUITE_NAME  # it takes no options, and says what it does not cover
-    unchecked = [name for name in others if name not in holding and not is_suite]
-    names = f" ({format_names(unchecked, result.labels)})" * (len(unchecked) <= MAX_NAMED_IN_HEADLINE)
+    goals = unreached - coverage_goals
     omissions = (
-        (len(unchecked), "property", f"not checked with these options{names}"),
-        (len(unreached - coverage_goals), "goal", "not reached"),
+        describe_inapplicable(result),
+        f"{format_count(len(goals), 'goal')} not reached" if goals else "",
     )
-    if text := ", ".join(f"{format_count(count, noun)} {fate}" for count, noun, fate in omissions if count):
+    if text := ", ".join(filter(None, omissions)):
         yield ChecklistRow("-", text)
+
+
+def list_inapplicable(result: CheckResult) -> list[str]:
+    """Return the properties of features that the options of a pass switch off. They are counted, and are no caveat.
+
+    Such a property was not checked, or is vacuous without being in `CheckResult.vacuous`.
+    """
+    if result.verdict != "holds" or result.model == SUITE_NAME:  # the suite takes no options
+        return []
+    main = {*list_main_properties(result), *result.vacuous}
+    return [
+        name
+        for name, each in result.properties.items()
+        if each.kind != "goal" and name not in main and (each.verdict != "holds" or each.vacuous)
+    ]
+
+
+def describe_inapplicable(result: CheckResult) -> str:
+    """Count the properties of `list_inapplicable`, and name them if they are few. Empty if there are none."""
+    names = list_inapplicable(result)
+    count = f"{format_count(len(names), 'property')} {'needs' if len(names) == 1 else 'need'} other options"
+    if len(names) > MAX_NAMED_IN_HEADLINE:
+        return count
+    return f"{count} ({format_names(names, result.labels)})" if names else ""
 
 
 def _count_exercised(

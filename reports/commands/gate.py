@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
@@ -64,6 +65,8 @@ class GateResult:
     vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
     undecided: Sequence[str] = ()  # see `CheckResult.undecided`
     caveats: Sequence[str] = ()  # as the check's JSON report has them
+    counted_caveats: Sequence[str] = ()  # those on the properties of features that are switched off
+    inapplicable: str = ""  # the count of those properties, in words
     bounds: Mapping[str, Any] = field(default_factory=dict)
     hint: str = ""  # how to fix a check that could not run
     explanation: str = ""  # of a violation, an outage or an exception in a model
@@ -85,10 +88,18 @@ class GateResult:
         return tuple(filter(None, (self.warning, self.merging_warning)))
 
     @property
-    def shown_caveats(self) -> tuple[Caveat, ...]:
+    def all_caveats(self) -> tuple[Caveat, ...]:
         """The `caveats`, after the warnings that a check can print even if it ends without a result."""
         warnings = (Caveat("Warning", text) for text in self.model_warnings)
         return tuple(dict.fromkeys((*warnings, *map(Caveat.parse, self.caveats))))
+
+    @property
+    def shown_caveats(self) -> tuple[Caveat, ...]:
+        """`all_caveats`. For a pass, a count replaces the `counted_caveats`, which may explain any other status."""
+        if self.status != "passed" or not self.counted_caveats:
+            return self.all_caveats
+        kept = (caveat for caveat in self.all_caveats if str(caveat) not in self.counted_caveats)
+        return *kept, Caveat("Note", self.inapplicable)
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -222,8 +233,11 @@ def _describe_counts(counts: Mapping[str, int]) -> str:
 def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: bool) -> None:
     """Print a block for each unsuccessful check, most severe first, and then a line for each passed check.
 
-    Without ``verbose``, only the first failure is explained, by its summary.
+    Without ``verbose``, only the first failure is explained, by its summary, and a warning that several checks share
+    is a numbered note at the end.
     """
+    counts = Counter(text for entry in entries for text in entry.result.warnings)
+    shared = [] if verbose else [Caveat("Warning", text) for text, count in counts.items() if count > 1]
     order = list(STATUS_DESCRIPTIONS)
     entries = sorted(entries, key=lambda entry: order.index(entry.result.status))
     unsuccessful = [entry for entry in entries if entry.result.status != "passed"]
@@ -236,7 +250,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
                 continue
         console.print()
         summary = entry.result.summary if entry is first_explained else ""
-        _print_failure(console, entry, entry.result.explanation if verbose else summary)
+        _print_failure(console, entry, entry.result.explanation if verbose else summary, shared)
     if (omitted := interrupted - SUMMARY_INTERRUPTED_CHECKS) > 0:
         console.print()
         console.print(
@@ -248,27 +262,39 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     if unsuccessful and passed:
         console.print()
     for entry in passed:
-        _print_marked_line(console, entry, entry.result.description + ", as expected" * entry.expects_failure)
-        print_fields(console, [Field(*caveat) for caveat in entry.result.shown_caveats])
+        shown = entry.result.all_caveats if verbose else entry.result.shown_caveats
+        caveats, references = _separate_shared(shown, shared)
+        description = entry.result.description + ", as expected" * entry.expects_failure
+        _print_marked_line(console, entry, description + references)
+        print_fields(console, caveats)
         if verbose and entry.result.bounds:
             print_fields(console, [Field("Bounds", format_flags(entry.result.bounds))])
+    if shared:
+        console.print()
+        print_fields(console, [Field(label, f"[{n}] {text}") for n, (label, text) in enumerate(shared, 1)])
     if any(entry.result.status == "failed" for entry in entries):
         console.print()  # separates the last check from the path of the evidence
 
 
-def _print_failure(console: Console, entry: GateEntry, explanation: str) -> None:
+def _separate_shared(caveats: Sequence[Caveat], shared: Sequence[Caveat]) -> tuple[list[Field], str]:
+    """Return the ``caveats`` to print under a check, and its references to the ``shared`` ones."""
+    references = "".join(f" [{number}]" for number, each in enumerate(shared, 1) if each in caveats)
+    return [Field(*each) for each in caveats if each not in shared], references
+
+
+def _print_failure(console: Console, entry: GateEntry, explanation: str, shared: Sequence[Caveat]) -> None:
     """Print the result of an unsuccessful check, ``explanation``, and the command that repeats the check."""
     result = entry.result
     lead = {"mistaken": "error", "undecided": "inconclusive"}.get(
         result.status, f"expected {entry.expected}, got"
     )
-    _print_marked_line(console, entry, f"{lead}: {result.reason}{result.caveat}")
+    caveats, references = _separate_shared(result.all_caveats, shared)
+    _print_marked_line(console, entry, f"{lead}: {result.reason}{result.caveat}{references}")
     for line in explanation.splitlines():
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
     explained = " ".join(explanation.split())
-    caveats = (Field(*each) for each in result.shown_caveats if each.text not in explained)
-    fields = *caveats, Field("Action", result.hint)
+    fields = *(each for each in caveats if each.text not in explained), Field("Action", result.hint)
     width = max(len(field.label) for field in fields)
     print_fields(console, [field for field in fields if field.text], width)
     commands = ("Rerun", entry.command), ("Search", entry.search)

@@ -37,7 +37,7 @@ def describe_composition(result: CheckResult, *, with_claims: bool = True) -> It
 def describe_scopes(result: CheckResult) -> Iterator[Field]:
     """Describe each scope of the standard suite, with its verdict and the command that checks it alone."""
     for scope in result.suite:
-        yield Field("Scope", f"{scope.name}: {_describe_size(scope)} (`{scope.command}`)")
+        yield Field("Search", f"{scope.name}: {_describe_size(scope)} (`{scope.command}`)")
 
 
 def describe_failed_scope(result: CheckResult) -> Iterator[Field]:
@@ -47,14 +47,16 @@ def describe_failed_scope(result: CheckResult) -> Iterator[Field]:
     if result.walks:
         searched = sum(scope.verdict != "not checked" for scope in result.suite)
         yield Field(
-            "Scope",
+            "Part",
             f"the random walks of the standard suite, after {searched} of its {len(result.suite)} searches",
         )
         return
     for number, scope in enumerate(result.suite, 1):
         # Several scopes can be incomplete.
         if (scope.verdict, scope.distinct_states) == (result.verdict, result.distinct_states):
-            yield Field("Scope", f"{scope.name} ({number} of {len(result.suite)} in the standard suite)")
+            yield Field(
+                "Part", f"{scope.name} (search {number} of {len(result.suite)} in the standard suite)"
+            )
             return
 
 

@@ -1,4 +1,4 @@
-"""Lists of known bugs: ``zabcheck bugs``, ``zabcheck releases``, and ``zabcheck check --release R --quorum FILE``.
+"""Lists of known bugs: ``zabcheck bugs`` and ``zabcheck releases``.
 
 The functions take the commands' JSON objects, so that text and JSON have one source.
 """
@@ -6,7 +6,6 @@ The functions take the commands' JSON objects, so that text and JSON have one so
 from __future__ import annotations
 
 from itertools import groupby
-from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -15,7 +14,7 @@ from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.tty.console import print_heading, print_wrapped
-from zabcheck.reports.tty.summary import Field, Summary, label_warnings, print_fields, print_next_commands
+from zabcheck.reports.tty.summary import Field, label_warnings, print_fields, print_next_commands
 from zabcheck.traces.results.release_check import (
     HARM_LABELS,
     NEWEST_RELEASE,
@@ -29,7 +28,7 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from zabcheck.traces.results.release_check import Bug, ReleaseCheck, Upgrade
+    from zabcheck.traces.results.release_check import Bug, Upgrade
 
     JsonObject = Mapping[str, Any]
 
@@ -66,15 +65,6 @@ def serialize_upgrade(upgrade: Upgrade | None) -> dict[str, Any] | None:
     return {"release": upgrade.release, "fixes": fixes, "adds": adds, "steps": upgrade.steps}
 
 
-def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
-    """Return the keys that the check of a release adds to the result JSON."""
-    bugs = [
-        describe_bug(each.bug, result.release) | {"status": each.status, "exclusion": each.exclusion}
-        for each in result.exposures
-    ]
-    return {"all_bugs": bugs, "upgrade": serialize_upgrade(result.upgrade)}
-
-
 def label_harm(bug: JsonObject) -> str:
     return str(HARM_LABELS.get(bug["harm"], bug["harm"]))
 
@@ -95,7 +85,7 @@ def _print_names(console: Console, bugs: Sequence[JsonObject]) -> None:
         print_wrapped(console, Text.assemble((f"{harm.capitalize()}: ", "bold"), names), indent=0, hanging=2)
 
 
-def _print_advice(console: Console, bugs: Sequence[JsonObject]) -> None:
+def print_advice(console: Console, bugs: Sequence[JsonObject]) -> None:
     """Print what each data bug needs and what to do, and name the other bugs."""
     count = _count_data_bugs(bugs)
     for bug in bugs[:count]:
@@ -114,7 +104,7 @@ def _count_data_bugs(bugs: Sequence[JsonObject]) -> int:
     return sum(bug["harms_data"] for bug in bugs)
 
 
-def _describe_upgrade(upgrade: Upgrade | None) -> Field:
+def describe_upgrade(upgrade: Upgrade | None) -> Field:
     """Return the line that says what the newest cataloged release fixes and what it adds."""
     if upgrade is None:
         return Field("Upgrade", f"{NEWEST_RELEASE}, the newest release in the catalog, fixes none of these")
@@ -130,38 +120,6 @@ def _name_worst(bugs: Sequence[Bug], limit: int) -> str:
     return join_with_and([*names, *more]) or "no cataloged bug"
 
 
-def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, str]] = ()) -> Summary:
-    """Return the screen for a release and a zoo.cfg: the bugs that the file does not exclude, the worst first."""
-    records = serialize_release_check(result)["all_bugs"]
-    bugs = [bug for bug in records if bug["status"] != "excluded"]
-    excluded = sorted((bug for bug in records if bug not in bugs), key=itemgetter("exclusion"))
-    reasons = [
-        f"{names[0] if len(names) == 1 else format_count(len(names), 'bug')} because {reason}"
-        for reason, group in groupby(excluded, itemgetter("exclusion"))
-        if (names := [bug["name"] for bug in group])
-    ]
-    exclusions = f"{join_with_and(reasons)}, if all servers have these settings" if reasons else "no bug"
-    finding = (
-        f" can {result.properties[result.trace.property].fault}" if result.trace else f": {result.reason}"
-    )
-    count = (
-        f"{_count_data_bugs(bugs)} can {DATA_HARM_PHRASE}, worst first. A bug that is "
-        '"replayed" has a counterexample on the model of this ensemble; one that "may apply" is not ruled out'
-    )
-    return Summary(
-        result.verdict,
-        f"{result.subject}{finding}",
-        (
-            *label_warnings(result.warnings),
-            *((Field("Known bugs", count), _describe_upgrade(result.upgrade)) if bugs else ()),
-        ),
-        lambda console: _print_advice(console, bugs),
-        (Field("Excluded", exclusions), CATALOG_NOTE),
-        next_commands=(*[("Details", f"zabcheck bugs {bug['name']}") for bug in bugs[:1]], *commands),
-        warnings=result.warnings,
-    )
-
-
 def print_release(
     console: Console,
     release: JsonObject,
@@ -174,9 +132,9 @@ def print_release(
     del added
     bugs = release.get("all_bugs") or [*release["known_bugs"], *unmodeled]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
-    advice = [_describe_upgrade(upgrade)] if bugs and (upgrade or not release["upgrade_to"]) else []
+    advice = [describe_upgrade(upgrade)] if bugs and (upgrade or not release["upgrade_to"]) else []
     print_fields(console, (*label_warnings(release.get("remarks", ())), *advice), LABEL_WIDTH)
-    _print_advice(console, bugs)
+    print_advice(console, bugs)
     print_fields(console, (CATALOG_NOTE,), LABEL_WIDTH)
     if bugs:
         own = f"zabcheck check --release {release['name']} --quorum zoo.cfg"

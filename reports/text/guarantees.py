@@ -156,6 +156,13 @@ def _list_missing_files(missing: MissingEvidence) -> Iterator[str]:
 
 def describe_unchecked(outcome: Outcome, result: PropertyOutcome) -> str:
     """Explain why a property is undecided. The input may have the right kind of evidence, but no case to check."""
-    return (
-        _describe_reason(outcome, result.property.name) or f"no case to check (uses {result.property.needs})"
-    )
+    name = result.property.name
+    reason = describe_other_evidence(outcome, result) or "no case to check"
+    return _describe_reason(outcome, name) or f"{reason} (uses {result.property.needs})"
+
+
+def describe_other_evidence(outcome: Outcome, result: PropertyOutcome) -> str:
+    """Return what else answers the question of a property that had no case to check; empty if nothing does."""
+    has_compared_disks = outcome.replicas is not None and len(outcome.replicas.replicas) > 1
+    is_replaced = result.property.name == "TreeAgreement" and not result.checked and has_compared_disks
+    return "the trees on the disks were compared instead" if is_replaced else ""

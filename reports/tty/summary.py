@@ -135,4 +135,5 @@ def print_verdict(console: Console, summary: Summary) -> None:
     """Print the coloured verdict and the headline."""
     style = VERDICT_STYLES.get(summary.verdict) or VERDICT_STYLES[summary.verdict.rpartition(" ")[2]]
     line = Text().append(summary.verdict, style=style).append(f": {summary.headline}", style="bold")
-    print_wrapped(console, line, indent=0, hanging=2)
+    # The hanging indent also narrows the first line.
+    print_wrapped(console, line, indent=0, hanging=2 if line.cell_len > console.width else 0)

@@ -33,7 +33,7 @@ EXAMPLES = {
     "demo": ("healthy", 0, "Synthetic logs"),
     "models": ("", 0, "Run `zabcheck check NAME`"),
     "properties": ("two-phase-commit", 0, "consistent"),
-    "variants": ("two-phase-commit", 0, "hasty"),
+    "variants": ("two-phase-commit", 0, "Enable a variant with `zabcheck check two-phase-commit"),
     "completion": ("bash", 0, "# AUTOMATICALLY GENERATED"),
 }
 

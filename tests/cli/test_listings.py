@@ -11,6 +11,7 @@ import pytest
 
 from zabcheck import __version__
 from zabcheck.model import MODEL_NAMES
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,12 +48,54 @@ def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
 @pytest.mark.slow
 def test_harmless_variants_and_switches_are_labelled(zabcheck: Callable[..., Any], golden) -> None:
     for command in ("variants", "models"):
-        listed = zabcheck(command, "zookeeper").out
+        listed = zabcheck(command, "zookeeper", "--verbose").out
         for name in ("commit-in-any-order", "checks-recency=no"):
             # An entry is the line with its name and the following lines that are indented further.
             entry = re.search(rf"^( *){name}\s.*\n(\1 .*\n)*", listed, re.MULTILINE)
             assert entry, name
             golden(entry[0])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", ["models", "variants"])
+def test_a_listing_of_failover_has_at_most_80_lines(zabcheck, monkeypatch, command: str) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    lines = zabcheck(command, "failover").out.splitlines()
+    assert len(lines) <= 80
+    assert [line for line in lines if len(line) > 80 and not line.startswith("  /")] == []
+    names = zabcheck("variants", "failover", "--quiet").out.split()
+    assert set(names) <= set(zabcheck(command, "failover", "--verbose").out.split())
+
+
+def test_models_names_every_file_with_handlers(zabcheck) -> None:
+    directory, *rows = (
+        zabcheck("models", "failover").out.partition("\nHandlers\n")[2].split("\n\n")[0].split("\n")
+    )
+    files = {path.name for path in Path(directory.strip()).glob("[!_]*.py")}
+    assert {row.split()[0] for row in rows} == files
+
+
+def test_variants_has_one_line_for_each_mutant_and_counts_the_rest(zabcheck, golden_output) -> None:
+    outcome = zabcheck("variants", "failover")
+    golden_output(outcome)
+    for mutant in MUTANTS:
+        assert re.search(
+            rf"^  {mutant.name} +{re.escape(mutant.title)}( \(harmless\))?$", outcome.out, re.MULTILINE
+        )
+    bugs, switches = map(int, re.findall(r"(\d+)\s(?:known\sbugs|switches)", outcome.out))
+    total = len(zabcheck("variants", "failover", "--quiet").out.split())
+    assert (bugs, len(MUTANTS) + bugs + switches) == (len(BUGS), total)
+
+
+def test_a_switch_is_described_by_what_it_changes(zabcheck) -> None:
+    variants = json.loads(zabcheck("variants", "zookeeper", "--json", "-").out)
+    sentences = {v["name"]: v["sentence"] for v in variants if v["switch"]}
+    assert len(set(sentences.values())) == len(sentences)
+    assert (
+        sentences["truncs=no"] == "Turns off this behavior: A learner that is ahead of the leader gets TRUNC."
+    )
+    assert sentences["counts-observers=yes"] == "Turns on this behavior: Observers count toward quorums."
+    assert sentences["vote-order=sid"].endswith("With this value: by sid alone.")
 
 
 def test_json_includes_variant_labels(zabcheck: Callable[..., Any]) -> None:

@@ -1,6 +1,7 @@
 """The command line, Python, the gate with its reports, and pytest show the same caveats."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 from xml.etree import ElementTree as ET
@@ -56,18 +57,27 @@ def flatten(text):
     return " ".join(text.replace("\\", "").split())
 
 
-def run_gate(text, capsys):
-    """Return the exit code and the cells, after checking that every report has each caveat."""
+def run_gate(text, capsys, counted=()):
+    """Return the exit code and the cells, after checking that every report has each caveat.
+
+    Only ``--verbose`` has those with a label in ``counted``.
+    """
     Path("zabcheck.toml").write_text(text)
     capsys.readouterr()
     status = main(
         ["gate", "--json", "g.json", "--junit", "g.xml", "--markdown", "g.md", "--sarif", "g.sarif"]
     )
     cells = json.loads(Path("g.json").read_bytes())["cells"]
+    caveats = [caveat.partition(": ") for cell in cells for caveat in cell["caveats"]]
     junit = ET.parse("g.xml").findtext("testsuite/system-out") or ""  # noqa: S314 - written just now
     for report in (capsys.readouterr().out, junit, Path("g.md").read_text(), Path("g.sarif").read_text()):
-        for caveat in (caveat for cell in cells for caveat in cell["caveats"]):
-            assert flatten(caveat.partition(": ")[2]) in flatten(report)
+        for label, _, caveat in caveats:
+            assert (flatten(caveat) in flatten(report)) == (label not in counted)
+        assert bool(re.search(r"needs? other options", report)) == bool(counted)
+    if counted:
+        main(["gate", "--verbose"])
+        verbose = flatten(capsys.readouterr().out)
+        assert all(flatten(caveat) in verbose for _, _, caveat in caveats)
     return status, cells
 
 
@@ -92,8 +102,9 @@ def test_fail_on_vacuous_applies_to_walks(capsys):
 
 
 def test_a_pass_names_an_unchecked_property(capsys, zabcheck, request):
-    status, (cell,) = run_gate('[[check]]\nmodel = "votes.py"\nexpect = "holds"\n', capsys)
+    status, (cell,) = run_gate('[[check]]\nmodel = "votes.py"\nexpect = "holds"\n', capsys, ["Not checked"])
     assert (status, cell["caveats"]) == (0, ["Not checked: audited (needs --audit 1)"])
+    assert "1 property needs other options (audited)" in Path("g.md").read_text()
     result = zabcheck(Path("votes.py").resolve()).holds()
     assert (result.not_covered, result.properties["audited"].status) == (
         ("audited (needs --audit 1)",),
@@ -108,10 +119,27 @@ def test_the_warning_that_no_release_has_the_fixes_is_kept_and_cached(capsys):
     table = '[[check]]\nmodel = "failover"\nelection = "coarse"\nexpect = "holds"\n'
     expected = list(map(str, zabcheck.check("failover", {"election": "coarse"}).caveats))
     for _ in range(2):
-        status, (cell,) = run_gate(table, capsys)
+        status, (cell,) = run_gate(table, capsys, ["Vacuous", "Not checked"])
         assert (status, cell["caveats"]) == (0, expected)
         ((rule, message),) = list_sarif_warnings()
         assert (rule, "no release has all these fixes" in message) == ("warning", True)
+
+
+def test_the_example_passes_without_a_contradiction_and_a_shared_warning_appears_once(capsys):
+    Path("empty").mkdir()
+    assert main(["gate", "--init", "empty/zabcheck.toml"]) == 0
+    with Path("empty/zabcheck.toml").open("a") as file:
+        file.write(
+            '[[check]]\nmodel = "failover"\nelection = "coarse"\ndiscovery = "coarse"\nexpect = "holds"\n'
+        )
+    capsys.readouterr()
+    assert main(["gate", "empty/zabcheck.toml", "--github", "--markdown", "g.md"]) == 0
+    screen, annotations = capsys.readouterr()
+    for report in (screen, annotations, Path("g.md").read_text()):
+        assert flatten(report).count("no release has all these fixes") == 1
+        assert not re.search(r"Vacuous|Not checked", report)
+    assert screen.count("holds (with a warning) [1]") == 2
+    assert "Warning: [1] no release" in screen
 
 
 def test_the_warning_of_a_harmful_start_is_kept_and_cached(capsys, request):

@@ -258,7 +258,7 @@ class AbstractSearch:
                         run_transition((), transitions[instance.name], instance, self._proxy, None)
                         successors.append(Exact(accessor.values))
                     except BoundReached:
-                        raise StopSearch("a bound of the scope disables a step") from None
+                        raise StopSearch("a bound disables a step") from None
                     except NotEnabled:
                         pass
                     if run.uses_whole_dict or order_uses:

@@ -88,6 +88,7 @@ class Defect:
     """A bug or mutant: the switch values that inject it, and the bounds and properties that expose it."""
 
     name: str
+    title: str  # the cause, short enough for one row of `zabcheck bugs` or `zabcheck variants`
     sentence: str  # the cause
     switches: Mapping[str, Any]  # the fields of `Switches` that differ from release "fixed"
     # The smallest known bounds that expose the defect when all other bugs are fixed, as fields of `Scope`.
@@ -107,7 +108,6 @@ class HarmlessMutant(Defect):
 class Bug(Defect):
     """A defect in released versions of ZooKeeper."""
 
-    title: str  # the cause, short enough for one row of `zabcheck bugs`
     # Version ranges, in the syntax of `is_in_ranges`. Where JIRA and the repository's tags disagree, the tags win.
     affects: str
     harm: Harm

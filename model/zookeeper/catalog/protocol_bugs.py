@@ -16,8 +16,8 @@ UNEQUAL_LOGS_AND_TIMEOUT = {
     "discovery": "coarse",
 }
 RESYNC = (
-    "if it occurs, pause writes and stop that server. Once the others have a leader, move its version-2 directories "
-    "aside and start it"
+    "if one server is affected, pause writes and stop it. Once the others have a leader, move its version-2 "
+    "directories aside and start it"
 )
 
 PROTOCOL_BUGS = (

@@ -76,10 +76,15 @@ class Upgrade(NamedTuple):
     steps: str
 
 
-def compare_with_newest(release: str, unused: Container[Feature | None] = ()) -> Upgrade | None:
-    """Return the upgrade to the newest cataloged release, if it fixes a bug. ``unused`` features do not count."""
+def compare_with_newest(
+    release: str, unused: Container[Feature | None] = (), excluded: Container[str] = ()
+) -> Upgrade | None:
+    """Return the upgrade to the newest cataloged release, if it fixes a bug.
+
+    The bugs of ``unused`` features and those named in ``excluded`` do not count.
+    """
     old, new = (
-        [bug for bug in list_known_bugs(name) if bug.feature not in unused]
+        [bug for bug in list_known_bugs(name) if bug.feature not in unused and bug.name not in excluded]
         for name in (release, NEWEST_RELEASE)
     )
     fixes = [bug for bug in old if bug not in new]

@@ -155,7 +155,7 @@ UNMODELED = (
         harm=Harm.WRITE_LOST,
         faults=(POWER_LOSS,),
         precondition="at most 30 s after a restart, a TRUNC or an election, even with forceSync=yes",
-        action="keep dataDir and dataLogDir on ext4 mounted with sync,dirsync, which slows every write",
+        action="mount dataDir and dataLogDir as ext4 with sync,dirsync, which slows writes",
         trigger="A server loses power within about 30 s of a restart, a TRUNC or a new epoch. It can then lack an "
         "acknowledged write, or have a discarded one.",
         sentence="A server syncs no log record that it finds at startup, no truncation, no snapshot except that of a "
@@ -223,7 +223,7 @@ UNMODELED = (
         harm=Harm.FAILED_WRITE_RETURNS,
         faults=(DISCONNECT,),
         precondition="-Dreadonlymode.enabled=true",
-        action="start the servers without that property",
+        action="start the servers without -Dreadonlymode.enabled=true",
         trigger="With readonlymode.enabled, a server loses its quorum after it has logged a write that the others "
         "discard. Its clients can read that write until it rejoins.",
         sentence="A LOOKING server has applied its whole log to the tree that read-only mode serves.",

@@ -23,7 +23,7 @@ def make_preset(
 
     Other bugs and mutants revert to the defaults of `zookeeper`, to which their required bounds are relative.
     """
-    preset = model.make_preset(name, f"{sentence} (a preset of {model.name})", scope)
+    preset = model.make_preset(name, f"{sentence} (based on {model.name})", scope)
     base, preset_defaults = Scope(), scope()
     defaults = {
         f.name: value

@@ -16,11 +16,13 @@ from zabcheck.checker.exploration.watchdog import enforce_limits, poll_deadline,
 from zabcheck.checker.result import append_remarks
 from zabcheck.checks.suite import RELEASE_CHECK, list_model_flags, make_model_error
 from zabcheck.checks.widening import replay_known_bugs
+from zabcheck.formats.config.audit import describe_storage_risks
 from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.defects import Feature
 from zabcheck.model.zookeeper.catalog.releases import compare_with_newest, list_known_bugs
+from zabcheck.model.zookeeper.catalog.single_server import NEEDS_SECOND_SERVER
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_settings
 from zabcheck.model.zookeeper.catalog.versions import is_in_ranges
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
@@ -76,8 +78,12 @@ def check_release(
         iter(replayed.values()), (replace(empty, chosen=plain.chosen | {"quorum": file}), plain)
     )
     unused = find_unused_features(ensemble, release)
+    # A reconfig could add a server.
+    is_single = Feature.RECONFIG in unused and len(ensemble.voters) + len(ensemble.observers) == 1
+    need_peers = dict.fromkeys(NEEDS_SECOND_SERVER if is_single else (), "there is only one server")
     exposures = tuple(
-        Exposure(bug, bug.name in replayed, unused.get(bug.feature, "")) for bug in list_known_bugs(release)
+        Exposure(bug, bug.name in replayed, unused.get(bug.feature) or need_peers.get(bug.name, ""))
+        for bug in list_known_bugs(release)
     )
     # Even a note on the release is a warning here, because the patches of one line have different bugs.
     warnings = [*plain.remarks, *plain.warnings, *_list_warnings(ensemble, file)]
@@ -95,7 +101,7 @@ def check_release(
         subject=f"ZooKeeper {release} with {_describe_size(ensemble)}",
         seconds=time.monotonic() - started,
     )
-    upgrade = compare_with_newest(release, unused)
+    upgrade = compare_with_newest(release, unused, need_peers)
     return ReleaseCheck(**vars(result), release=release, exposures=exposures, upgrade=upgrade), query
 
 
@@ -106,6 +112,7 @@ def _describe_size(ensemble: EnsembleConfig) -> str:
 
 
 def _list_warnings(ensemble: EnsembleConfig, file: str) -> Iterator[str]:
+    yield from describe_storage_risks(ensemble.settings)
     for setting in find_unmodeled_settings(ensemble.settings):
         if setting.guarantee and setting.key != Feature.OBSERVER_MASTERS:  # that one has a row
             yield f"remove {setting.key} from {file} unless you accept that {setting.effect}"

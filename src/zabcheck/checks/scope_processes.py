@@ -146,7 +146,7 @@ class ScopeProcesses:
             message = connection.recv()
         except (EOFError, OSError):
             child.process.join()
-            detail = f"the process of this scope {describe_exit(child.process.exitcode or 0)}"
+            detail = f"the process of this search {describe_exit(child.process.exitcode or 0)}"
             reason, query = StopReason(StopCause.OTHER, detail=detail), self._jobs[child.number].query
             message = build_unstarted_result(query, None, reason, child.progress.seconds)
             message = replace(message, subject=query.subject, chosen=query.chosen)

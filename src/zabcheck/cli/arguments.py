@@ -10,6 +10,7 @@ import argparse
 import re
 import shlex
 import textwrap
+from copy import copy
 from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -37,6 +38,7 @@ SCOPE_PREFIX = "scope "
 # The ``dest`` of options that affect resources or output but not the query; omitted from suggested commands.
 NON_QUERY_OPTIONS = (REPORTING_OPTIONS | {"workers", "max_memory", "data"}) - {"witness"}
 MAX_LISTED_CHOICES = 10
+ADVANCED = "advanced options"  # begins the titles of the groups that the help shows last
 NO_BREAK_SPACE = "\xa0"  # textwrap does not break lines here
 # Bounds that the shipped models name differently. Spelling suggestions cannot find these.
 SYNONYMS = ({"--crashes", "--restarts"},)
@@ -137,7 +139,7 @@ class CommandParser(argparse.ArgumentParser):
             formatter_class=HelpFormatter,
         )
         self._scope_group: argparse._ArgumentGroup | None = None
-        self._model_name = ""
+        self._model_name = self._model_description = ""
         self._help_hint = f"see `{self.prog} --help`"
         add_option(self, "--quiet", "print only the verdict line (for a listing, only the names) and errors")
 
@@ -173,6 +175,17 @@ class CommandParser(argparse.ArgumentParser):
             hint = format_suggestion(str(value), choices) or self._help_hint
         name = "/".join(action.option_strings) or action.metavar or action.dest
         raise UsageError(f"{name}: invalid value '{value}'", hint=hint)
+
+    def format_help(self) -> str:
+        """Return the help with the advanced options last. With a model, it opens with that model's common bounds."""
+        shown = copy(self)
+        groups = sorted(self._action_groups, key=lambda group: str(group.title).startswith(ADVANCED))
+        if self._model_name:
+            groups.sort(key=lambda group: group is not self._scope_group)
+            shown.description = self._model_description
+            shown.epilog = f"{self.description}\n\n{self.epilog}".strip()
+        shown._action_groups = groups  # noqa: SLF001 - argparse has no public way to order the groups
+        return argparse.ArgumentParser.format_help(shown)
 
     def print_help(self, file: SupportsWrite[str] | None = None) -> None:
         """Print the help, tolerating a closed pipe."""
@@ -263,11 +276,10 @@ class CommandParser(argparse.ArgumentParser):
 
     def add_scope_options(self, model: Model[Any]) -> None:
         """Add one option for each field of the model's scope, and those for the files that the model reads."""
-        group = self._scope_group or self.add_argument_group("bounds")
-        group.title = f"bounds of {model.name}"
-        group.description = model.sentence
-        minor_group = self.add_argument_group(f"less common bounds of {model.name}")
-        self._model_name = model.name
+        group = self._scope_group = self._scope_group or self.add_argument_group("bounds")
+        group.title, group.description = f"bounds of {model.name}", None
+        minor_group = self.add_argument_group(f"{ADVANCED} of {model.name}")
+        self._model_name, self._model_description = model.name, model.sentence
         if reads_recording(model):
             for name, (usage, help_text) in RESTART_OPTIONS.items():
                 parse = parse_server_ids if usage.endswith(" N...") else str

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
@@ -14,7 +16,8 @@ from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES
 from zabcheck.model_loader import load_model
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
+    import argparse
+    from collections.abc import Iterable, Sequence
 
     from rich.console import Console
 
@@ -36,6 +39,7 @@ def run_models(arguments: Sequence[str]) -> int:
     """Run ``zabcheck models``: list the built-in models, or describe one."""
     parser = CommandParser("models", "List the built-in models, or describe one.")
     add_option(parser, "MODEL", f"{MODEL_HELP} (default: list all built-in models)", nargs="?")
+    add_option(parser, "--verbose", "also list the model's transitions, properties and variants")
     add_json_option(parser)
     args = parser.parse(arguments)
     writer = ReportWriter(args)
@@ -43,7 +47,7 @@ def run_models(arguments: Sequence[str]) -> int:
         model = load_model_argument(args.model)
         title = f"{model.name}: {model.sentence}"
         writer.write_and_show(
-            _describe_model(model), lambda console: _show_model(console, model), names=(title,)
+            _describe_model(model), lambda console: _show_model(console, model, args), names=(title,)
         )
         return ExitStatus.HOLDS
     records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
@@ -68,8 +72,13 @@ def run_properties(arguments: Sequence[str]) -> int:
         needs = f", needs {format_flags(p['needs'])}" if p["needs"] else ""
         return p["name"], p["kind"] + needs, (p["sentence"], *_format_details(p, "source", "catches"))
 
-    description = "List a model's properties, with the bugs and mutants that each one catches."
-    return _run_listing("properties", description, arguments, _describe_properties, make_entry)
+    description = "List a model's properties, with the variants that each one catches."
+    args = _build_listing_parser("properties", description).parse(arguments)
+    writer, model = ReportWriter(args), load_model_argument(args.model)
+    records = _describe_properties(model)
+    entries = [*map(make_entry, records)] or [(f"model '{model.name}' has no properties", "", ())]
+    writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
+    return ExitStatus.HOLDS
 
 
 def run_variants(arguments: Sequence[str]) -> int:
@@ -79,32 +88,31 @@ def run_variants(arguments: Sequence[str]) -> int:
         details = _format_details(v, "affects", "source", "caught_by", "harmless", "used_by")
         return v["name"], _format_label(v), (v["sentence"], *details)
 
+    def show(console: Console) -> None:
+        if not records:
+            show_entries(console, [(f"model '{model.name}' has no variants", "", ())])
+        elif args.verbose:
+            show_entries(console, map(make_entry, records))
+        else:
+            _show_variants(console, model, shlex.quote(args.model))
+
     description = (
         "List a model's variants: known bugs, mutants, specification ambiguities and configuration switches."
     )
-    return _run_listing("variants", description, arguments, _describe_variants, make_entry)
+    parser = _build_listing_parser("variants", description)
+    add_option(parser, "--verbose", "describe every variant, with the properties that catch it")
+    args = parser.parse(arguments)
+    writer, model = ReportWriter(args), load_model_argument(args.model)
+    records = _describe_variants(model)
+    writer.write_and_show(records, show, names=list_names(records))
+    return ExitStatus.HOLDS
 
 
-def _run_listing(
-    command: str,
-    description: str,
-    arguments: Sequence[str],
-    describe: Callable[[Model[Any]], list[JsonObject]],
-    make_entry: Callable[[JsonObject], ListingEntry],
-) -> int:
-    """Run a command that lists the records that ``describe`` returns for the model named in ``arguments``."""
+def _build_listing_parser(command: str, description: str) -> CommandParser:
     parser = CommandParser(command, description)
     add_option(parser, "MODEL", MODEL_HELP)
     add_json_option(parser)
-    args = parser.parse(arguments)
-    writer = ReportWriter(args)
-    model = load_model_argument(args.model)
-    records = describe(model)
-    entries = [make_entry(record) for record in records] or [
-        (f"model '{model.name}' has no {command}", "", ())
-    ]
-    writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
-    return ExitStatus.HOLDS
+    return parser
 
 
 def _describe_model(model: Model[Any]) -> JsonObject:
@@ -160,9 +168,13 @@ def _describe_variants(model: Model[Any]) -> list[JsonObject]:
     ]
 
 
+def _is_zookeeper(model: Model[Any]) -> bool:
+    return model.base.name == "zookeeper" and model.base is load_model("zookeeper")
+
+
 def _find_switches(model: Model[Any]) -> dict[str, tuple[str, ...]]:
     """Map each variant that only sets a configuration switch to the bugs and mutants that use the setting."""
-    if model.base.name != "zookeeper":
+    if not _is_zookeeper(model):
         return {}
     from zabcheck.model.zookeeper.variants import SWITCH_USERS
 
@@ -207,9 +219,40 @@ def show_entries(console: Console, entries: Iterable[ListingEntry]) -> None:
                 print_wrapped(console, Text(line), indent=4)
 
 
-def _show_model(console: Console, model: Model[Any]) -> None:
-    """Print a model's scope, transitions, constraints, properties, variants and source file."""
-    from zabcheck.reports.tty.console import print_heading
+def _show_variants(console: Console, model: Model[Any], argument: str) -> None:
+    """Print a row for each variant, grouped by the guarantee that it violates. Count ZooKeeper's bugs and switches."""
+    rows = {
+        variant.name: f"{variant.sentence} (harmless)" if variant.harmless else variant.sentence
+        for variant in model.variants.values()
+    }
+    rest = "Add --verbose for the properties that catch each variant."
+    if _is_zookeeper(model):
+        from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS
+
+        switches = _find_switches(model)
+        counted = {*switches, *(bug.name for bug in BUGS)}
+        rows = {name: text for name, text in rows.items() if name not in counted}
+        for mutant in MUTANTS:
+            rows[mutant.name] = mutant.title + (" (harmless)" if model.variants[mutant.name].harmless else "")
+        rest = (
+            f"The other variants are {len(BUGS)} known bugs (see `zabcheck bugs`) and {len(switches)} switches, "
+            "which each change one behavior. Add --verbose to describe them all."
+        )
+    tables = {}
+    for name, label in model.glossary.labels.items():
+        caught = [variant for variant in rows if name in model.variants[variant].caught_by]
+        if caught and (entry := model.glossary.entries.get(name)) and entry.fault:
+            tables[f"Can {entry.fault}; add --property {label}"] = {
+                variant: rows.pop(variant) for variant in caught
+            }
+    tables["Other variants" if tables else "Variants"] = rows
+    show_tables(console, f"Enable a variant with `zabcheck check {argument} --variant NAME`.", tables)
+    _show_note(console, rest)
+
+
+def _show_model(console: Console, model: Model[Any], args: argparse.Namespace) -> None:
+    """Print a model's options and source files. Its other parts are counted, or listed with ``--verbose``."""
+    from zabcheck.reports.text.humanize import format_count
 
     show_entries(console, [(model.name, "", [model.sentence])])
     scope = {
@@ -217,21 +260,71 @@ def _show_model(console: Console, model: Model[Any]) -> None:
         for option in _describe_model(model)["scope"]
     }
     show_table(console, "Options", scope)
-    transitions = model.transitions.values()
-    for title, members in (
-        ("Transitions", [member for member in transitions if not member.is_constraint]),
-        ("Constraints", [member for member in transitions if member.is_constraint]),
-        ("Properties", model.properties.values()),
-    ):
-        show_table(console, title, {member.name: member.sentence for member in members})
-    labelled = {
-        v["name"]: f"({label}) {v['sentence']}" if (label := _format_label(v)) else v["sentence"]
-        for v in _describe_variants(model)
-    }
-    show_table(console, "Variants", labelled)
-    if file := sys.modules[model.scope.__module__].__file__:
+    transitions = [member for member in model.transitions.values() if not member.is_constraint]
+    if args.verbose:
+        for title, members in (
+            ("Transitions", transitions),
+            ("Constraints", [member for member in model.transitions.values() if member.is_constraint]),
+            ("Properties", model.properties.values()),
+        ):
+            show_table(console, title, {member.name: member.sentence for member in members})
+        labelled = {
+            v["name"]: f"({label}) {v['sentence']}" if (label := _format_label(v)) else v["sentence"]
+            for v in _describe_variants(model)
+        }
+        show_table(console, "Variants", labelled)
+    if args.verbose or not _is_zookeeper(model):
+        _show_source(console, model)
+    if _is_zookeeper(model):
+        _show_handlers(console)
+    if not args.verbose:
+        argument = shlex.quote(args.model)
+        _show_note(
+            console,
+            f"The model has {format_count(len(transitions), 'transition')} (add --verbose), "
+            f"{format_count(len(model.properties), 'property')} (`zabcheck properties {argument}`) and "
+            f"{format_count(len(model.variants), 'variant')} (`zabcheck variants {argument}`).",
+        )
+
+
+def _show_source(console: Console, model: Model[Any]) -> None:
+    """Print the files that define the model's options, transitions and properties."""
+    from rich.text import Text
+
+    from zabcheck.reports.tty.console import print_heading
+
+    files = (
+        sys.modules[model.scope.__module__].__file__,
+        *(
+            each.where.rpartition(":")[0]
+            for each in (*model.transitions.values(), *model.properties.values())
+        ),
+    )
+    if paths := dict.fromkeys(str(Path(file).absolute()) for file in files if file):
         print_heading(console, "Source")
-        console.print(f"  {file}", soft_wrap=True, highlight=False)
+    for path in paths:
+        console.print(Text(f"  {path}"), soft_wrap=True)
+
+
+def _show_handlers(console: Console) -> None:
+    """Print the files with ZooKeeper's protocol, which the model's transitions call."""
+    from rich.text import Text
+
+    from zabcheck.model.zookeeper import protocol
+    from zabcheck.reports.tty.console import print_heading
+
+    print_heading(console, "Handlers")
+    console.print(Text(f"  {Path(protocol.__file__).parent}/"), soft_wrap=True)
+    _show_rows(console, protocol.HANDLER_FILES)
+
+
+def _show_note(console: Console, note: str) -> None:
+    from rich.text import Text
+
+    from zabcheck.reports.tty.console import print_wrapped
+
+    console.print()
+    print_wrapped(console, Text(note), indent=0)
 
 
 def show_tables(console: Console, introduction: str, tables: dict[str, dict[str, str]]) -> None:
@@ -247,12 +340,16 @@ def show_tables(console: Console, introduction: str, tables: dict[str, dict[str,
 
 def show_table(console: Console, title: str, rows: dict[str, str]) -> None:
     """Print a titled two-column table of names and descriptions, or nothing if ``rows`` is empty."""
-    from rich.text import Text
-
     from zabcheck.reports.tty.console import print_heading
 
     if rows:
         print_heading(console, title)
+        _show_rows(console, rows)
+
+
+def _show_rows(console: Console, rows: dict[str, str]) -> None:
+    from rich.text import Text
+
     name_width = max(map(len, rows), default=0)
     for name, description in rows.items():
         lines = Text(description).wrap(console, max(console.width - name_width - 4, 20)) or [Text()]

@@ -56,8 +56,7 @@ def add_query_options(parser: CommandParser, default_model: str = "") -> None:
     )
     add_option(parser, "--property NAME...", help_text)
     help_text = (
-        "enable a bug, mutant or spec ambiguity from `zabcheck variants MODEL`, "
-        "and set the bounds that expose it (repeatable)"
+        "enable a variant from `zabcheck variants MODEL`, and set the bounds that expose it (repeatable)"
     )
     add_option(parser, "--variant --bug NAME...", help_text)
     parser.reserve_scope_group()

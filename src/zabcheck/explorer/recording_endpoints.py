@@ -10,7 +10,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.explorer.endpoints import Endpoints, require_int
 from zabcheck.reports.commands.validate import build_finding_document
 from zabcheck.reports.explorer.summary import serialize_violation_summary
-from zabcheck.reports.html import needs_attention
+from zabcheck.reports.html_validation import needs_attention
 from zabcheck.reports.text.events import (
     describe_event,
     format_date,

@@ -77,16 +77,22 @@ class GateReport:
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
         remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
         names_by_caveat: dict[Caveat, list[str]] = {}
-        warnings: list[Case] = []
+        checks_by_warning: dict[Case, list[tuple[str, tuple[Location, ...]]]] = {}
         for case, (check, result) in zip(cases, self._results, strict=True):
             for caveat in result.shown_caveats:
                 if caveat.label != "Warning":
                     names_by_caveat.setdefault(caveat, []).append(case.name)
             locations = self._locate(check, result, "warning")
-            warnings += (
-                replace(each, message=f"{case.name}: {each.message}", locations=locations)
-                for each in list_warnings(result.shown_caveats, result.warning, result.restart_risks)
+            for each in list_warnings(result.shown_caveats, result.warning, result.restart_risks):
+                checks_by_warning.setdefault(each, []).append((case.name, locations))
+        warnings = (
+            replace(
+                each,
+                message=f"{', '.join(name for name, _ in checks)}: {each.message}",
+                locations=tuple(dict.fromkeys(place for _, places in checks for place in places)),
             )
+            for each, checks in checks_by_warning.items()
+        )
         remarks += tuple(f"{caveat} ({', '.join(names)})" for caveat, names in names_by_caveat.items())
         return Suite(f"zabcheck gate {self._path}", cases, remarks, str(self._path), warnings=tuple(warnings))
 

@@ -11,11 +11,16 @@ import pytest
 import zabcheck as api
 from zabcheck.checker import Options
 from zabcheck.checks import release as release_check
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, find_bug
+from zabcheck.model.zookeeper.catalog.single_server import NEEDS_SECOND_SERVER
+from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES
 
 STATIC = "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=/var/lib/zookeeper\n"
 VOTERS = "".join(f"server.{sid}=zk{sid}.example:2888:3888\n" for sid in (1, 2, 3))
 FIVE = VOTERS + "server.4=zk4.example:2888:3888\nserver.5=zk5.example:2888:3888\n"
 OBSERVER = "server.6=zk6.example:2888:3888:observer\n"
+SINGLE = "standaloneEnabled=false\nserver.1=zk1.example:2888:3888\n"
+IN_TMP = STATIC.replace("/var/lib", "/tmp")  # noqa: S108 - only text
 NEWER = "3.9.7 is newer than the catalog and is treated as 3.9.6"
 
 
@@ -42,7 +47,8 @@ def test_five_voters_get_a_counterexample_and_the_worst_bug_first(zabcheck, writ
     outcome = zabcheck("check", "--release", "3.9.5", "--quorum", file, "--json", "result.json")
     golden_output(outcome)
     assert outcome.status == 1
-    top = " ".join(outcome.out.splitlines()[:24])
+    verbose = zabcheck("check", "--release", "3.9.5", "--quorum", file, "--verbose")
+    top = " ".join(verbose.out.splitlines()[:26])
     assert re.search(r"replay-unlinks-znode\*  lost write; may apply.*?Action: .*restore-undone", top)
     assert "trunc-of-committed  lost write; replayed" in top
     assert zabcheck("replay", "result.json").status == 1
@@ -67,6 +73,15 @@ def test_five_voters_get_a_counterexample_and_the_worst_bug_first(zabcheck, writ
         ("3.5.2", STATIC + VOTERS, set(), {"reconfig-forgotten", "ZOOKEEPER-2959"}),
         ("3.5.3", STATIC + VOTERS, {"reconfig-forgotten", "ZOOKEEPER-2959"}, {"ZOOKEEPER-3829"}),
         ("3.4.5", STATIC + VOTERS + OBSERVER, set(), {"ZOOKEEPER-1551", "ZOOKEEPER-2959"}),
+        (
+            "3.8.4",
+            STATIC + SINGLE,
+            {"ZOOKEEPER-4643", "trunc-of-committed"},
+            {"power-loss", "ZOOKEEPER-2332"},
+        ),
+        ("3.9.5", STATIC + SINGLE, {"ZOOKEEPER-1549"}, {"replay-unlinks-znode", "replay-breaks-acl"}),
+        ("3.8.4", STATIC + SINGLE + OBSERVER, set(), {"ZOOKEEPER-4643"}),
+        ("3.8.4", STATIC + SINGLE + "reconfigEnabled=true\n", set(), {"ZOOKEEPER-4643"}),
     ],
 )
 @pytest.mark.usefixtures("without_replays")
@@ -77,6 +92,83 @@ def test_the_file_excludes_the_bugs_of_features_that_are_off(write_config, relea
         **dict.fromkeys(excluded, "excluded"),
         **dict.fromkeys(kept, "may apply"),
     }
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["3.8.4", "3.9.6"])
+def test_the_screen_of_three_voters_has_at_most_35_lines(zabcheck, write_config, monkeypatch, release):
+    monkeypatch.setenv("COLUMNS", "80")
+    outcome = zabcheck("check", "--release", release, "--quorum", write_config(IN_TMP + VOTERS))
+    lines = outcome.out.splitlines()
+    assert (outcome.status, len(lines) <= 35, max(map(len, lines)) <= 80) == (1, True, True), outcome.out
+    assert re.match(
+        r"Warning: .* /tmp can delete all data\..* move its files", " ".join(" ".join(lines[1:3]).split())
+    )
+    assert re.search(
+        r"^- (Upgrade|Before you start)(.*\n)+? +lost write: ", "\n".join(lines[:24]), re.MULTILINE
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.long_except("3.4.14", "3.8.4", "3.8.7", "3.9.6")
+@pytest.mark.parametrize("release", [name for name in RELEASE_NAMES if name != "fixed"])
+@pytest.mark.usefixtures("without_replays")
+def test_the_screen_names_every_bug_that_harms_data_and_each_action_once(
+    zabcheck, write_config, tmp_path, release
+):
+    for members in (VOTERS, SINGLE, VOTERS + OBSERVER + "reconfigEnabled=true\n"):
+        file = write_config(STATIC + members)
+        text = " ".join(
+            zabcheck("check", "--release", release, "--quorum", file, "--json", "r.json").out.split()
+        )
+        report = json.loads((tmp_path / "r.json").read_bytes())
+        bugs = [bug for bug in report["all_bugs"] if bug["harms_data"] and bug["status"] != "excluded"]
+        added = [name for name in (report["upgrade"] or {"adds": ()})["adds"] if find_bug(name).harms_data]
+        assert bugs
+        assert {*added, *(bug["name"] for bug in bugs)} <= set(re.findall(r"[\w-]+", text)), text
+        for action in {bug["action"] for bug in bugs if not bug["action"].startswith(("upgrade", "none"))}:
+            assert text.count(action[1:]) == 1, action
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ("dataDir=/tmp/zookeeper\n", ["of /tmp .* set dataDir to", "autopurge is off"]),
+        (
+            "dataDir=/data\ndataLogDir=//var/tmp/\nautopurge.purgeInterval=1\n",
+            ["of /var/tmp .* set dataLogDir"],
+        ),
+        (
+            "dataDir=/x/../tmp\ndataLogDir=/tmp/log\nautopurge.purgeInterval=+012\n",
+            ["dataDir and dataLogDir"],
+        ),
+        ("dataDir=/tmpfs\ndataLogDir=/tmp/../srv/tmp\nautopurge.purgeInterval=1\n", []),
+        ("dataDir=tmp/zk\nautopurge.snapRetainCount=3\n", ["autopurge is off"]),
+        ("dataDir=/data\nautopurge.purgeInterval=0\n", ["autopurge is off"]),
+        ("dataDir=/data\nautopurge.purgeInterval=-1\n", ["autopurge is off"]),
+        ("", []),
+    ],
+)
+@pytest.mark.usefixtures("without_replays")
+def test_both_commands_warn_of_the_storage_settings(zabcheck, write_config, settings, expected):
+    file = write_config(settings + VOTERS)
+    warnings = api.check(scope={"release": "3.9.6", "quorum": file}).warnings
+    assert all(re.search(pattern, text) for pattern, text in zip(expected, warnings, strict=True))
+    screen = " ".join(zabcheck("quorum", file).out.split())
+    assert (screen.count("Warning:"), all(text in screen for text in warnings)) == (len(warnings), True)
+
+
+def test_the_bugs_that_need_a_second_server_are_cataloged():
+    assert {find_bug(name).name for name in NEEDS_SECOND_SERVER} == NEEDS_SECOND_SERVER
+
+
+@pytest.mark.slow
+@pytest.mark.long_except("ZOOKEEPER-4882")
+@pytest.mark.parametrize("name", [bug.name for bug in BUGS if bug.name in NEEDS_SECOND_SERVER])
+def test_a_search_of_one_server_does_not_find_a_bug_that_needs_a_second(name):
+    scope = {"servers": 1, "observers": 0, "absent": 0, "reconfigurations": 0}
+    result = api.check("zookeeper", scope, Options(workers=1), variant=name)
+    assert result.verdict == "holds"
 
 
 @pytest.mark.parametrize("name", ["zoo.cfg.dynamic.100000000", "servers.cfg"])

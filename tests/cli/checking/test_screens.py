@@ -16,6 +16,7 @@ import pytest
 from tests.checker.agreement import needs_core
 from zabcheck.cli.main import main
 from zabcheck.model import MODEL_NAMES
+from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES
 from zabcheck.reports.tty.console import create_console
 from zabcheck.reports.tty.summary import print_next_commands
 
@@ -121,18 +122,52 @@ def test_a_pass_fits_the_screen_and_shows_every_qualification(show, arguments):
     assert {*report["guarantees"], *(LABELS.keys() & holding)} <= set(named)
     for name in named:
         assert (marks[LABELS.get(name, name)] == "✓") == (name in holding and name not in vacuous)
-    assert add_numbers(r"(\d+) propert\w+ not checked", text) == len(
-        {*list_properties(report)} - {*holding, *named}
-    )
+    counted = {*list_properties(report)} - {*holding, *named} | {*vacuous} - {*report["vacuous"], *named}
+    assert add_numbers(r"(\d+) propert\w+ needs? other options", text) == len(counted)
     if len(holding) > 2:
         ticked = " ".join(re.findall(r"^  ✓ \d.*", screen, re.MULTILINE))
         assert add_numbers(r"(\d+) (?:other )?(?:safety|liveness)", ticked) == len(
             {*holding} - {*named, *vacuous}
         )
-        assert add_numbers(r"! The search did not exercise (\d+)", text) == len({*vacuous} - {*named})
+        assert add_numbers(r"! The search did not exercise (\d+)", text) == len(
+            {*vacuous} - {*named, *counted}
+        )
     else:
         assert all(name in text for name in holding)
-        assert ("Vacuous:" in screen) == bool(vacuous)
+        assert ("Vacuous:" in screen) == bool({*vacuous} - counted)
+
+
+@pytest.mark.slow
+@pytest.mark.long_cases("--release 3.9.6")
+@pytest.mark.parametrize(
+    "options",
+    [f"--release {name}{more}" for name in ("fixed", "3.9.6") for more in ("", " --election coarse")],
+)
+def test_a_pass_of_failover_has_at_most_16_lines(show, options):
+    screen, report = show(f"failover {options}")
+    assert report["verdict"] == "holds"
+    assert len(screen.splitlines()) <= 16, screen
+    assert max(map(len, screen.splitlines())) <= COLUMNS, screen
+    assert re.search(r"Warning: [^:]* can lose a committed", " ".join(screen.split()))
+    assert "Vacuous:" not in screen
+
+
+@pytest.mark.slow
+@pytest.mark.long_except("3.8.4")
+@pytest.mark.parametrize("release", RELEASE_NAMES)
+def test_a_pass_warns_that_the_release_can_lose_a_write(show, release):
+    screen, report = show(f"failover {COARSE} --crashes 0 --transactions 0 --no-liveness --release {release}")
+    assert report["verdict"] == "holds"
+    assert re.search(r"Warning: [^:]* can lose a committed", " ".join(screen.split())), screen
+
+
+@pytest.mark.slow
+def test_verbose_has_what_the_summary_of_a_pass_omits(zabcheck):
+    arguments = f"check failover {COARSE} --release 3.9.6 --verbose --json r.json"
+    text = " ".join(zabcheck(*arguments.split()).out.split())
+    caveats = [caveat.partition(": ") for caveat in json.loads(Path("r.json").read_bytes())["caveats"]]
+    assert {label for label, _, _ in caveats} == {"Warning", "Vacuous", "Not covered", "Not checked"}
+    assert [caveat for _, _, caveat in caveats if caveat not in text] == []
 
 
 @pytest.mark.slow

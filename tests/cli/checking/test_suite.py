@@ -229,7 +229,7 @@ def test_a_violation_wins_over_an_earlier_undecided_scope(zabcheck, monkeypatch)
         1,
         ["incomplete", "violated", "not checked"],
     )
-    assert re.findall(r"Scope: +(.*)", outcome.out) == ["two servers (2 of 3 in the standard suite)"]
+    assert re.findall(r"Part: +(.*)", outcome.out) == ["two servers (search 2 of 3 in the standard suite)"]
 
 
 @pytest.mark.slow
@@ -239,7 +239,7 @@ def test_a_limit_ends_the_suite_after_an_undecided_scope(zabcheck, monkeypatch):
     result = read_json("r.json")
     assert (outcome.status, list_verdicts(result)) == (3, ["incomplete", "incomplete", "not checked"])
     assert result["reason"] == "the state limit of 600 was reached"
-    assert re.findall(r"Scope: +(.*)", outcome.out) == ["vote by vote (2 of 3 in the standard suite)"]
+    assert re.findall(r"Part: +(.*)", outcome.out) == ["vote by vote (search 2 of 3 in the standard suite)"]
     assert '"no spare epoch"' in outcome.out
 
 

@@ -215,7 +215,7 @@ def test_an_error_precedes_a_later_violation_and_is_raised_in_the_main_process(r
 )
 def test_a_process_without_a_result_makes_the_suite_inconclusive(run_scripts, end, reason):
     result = run_scripts(hold, end, hold)
-    assert (result.verdict, result.reason) == ("incomplete", f"the process of this scope {reason}")
+    assert (result.verdict, result.reason) == ("incomplete", f"the process of this search {reason}")
     assert list_verdicts(result) == ["holds", "incomplete", "not checked"]
 
 

@@ -94,6 +94,16 @@ def test_verbose_shows_the_lifecycle_of_the_lost_transaction(zabcheck, monkeypat
 
 
 @pytest.mark.slow
+def test_no_report_says_only_that_equal_trees_were_not_compared(zabcheck, tmp_path: Path) -> None:
+    page, junit = tmp_path / "r.html", tmp_path / "r.xml"
+    text = zabcheck("validate", "discarded-write", "--verbose", "--html", page, "--junit", junit).out
+    assert "have the same 10 znodes" in text
+    for report in (text, page.read_text("utf-8"), junit.read_text("utf-8")):
+        entry = " ".join(report.split()).rpartition("TreeAgreement")[2][:400]
+        assert "the trees on the disks were compared instead" in entry
+
+
+@pytest.mark.slow
 def test_recording_without_evidence_is_inconclusive(zabcheck, silent: Path, golden_output) -> None:
     outcome = zabcheck("validate", silent.name, "--verbose")
     assert outcome.status == 3

@@ -15,7 +15,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.arguments import ADVANCED, CommandParser, add_option, format_command
 from zabcheck.cli.checking.regression_test import (
     add_test_option,
     check_test_destination,
@@ -60,7 +60,7 @@ its properties. A safety counterexample is a shortest one. Ctrl-C stops the
 search and prints the partial result.
 
 Without a model, run the standard suite, which checks both guarantees of Zab in
-several scopes, and along random walks with random options. Its only bound is --release (default: fixed).
+several small searches, and along random walks with random options. Its only bound is --release (default: fixed).
 
 `zabcheck check --release R --quorum zoo.cfg` lists the known bugs that can lose or
 corrupt data in that ensemble, and what to do about each. It replays known
@@ -91,7 +91,7 @@ def build_parser() -> CommandParser:
         "--html, --export and --diagram show the first"
     )
     add_option(parser, "--all-violations", help_text)
-    group = parser.add_argument_group("search")
+    group = parser.add_argument_group(f"{ADVANCED} of the search")
     add_engine_option(group)
     help_text = "number of threads; does not affect the result (default: one per CPU, or one per MPI rank)"
     add_option(group, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
@@ -105,7 +105,7 @@ def build_parser() -> CommandParser:
     add_option(group, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
     add_option(group, "--no-cache", "do not read or write cached transition tables and automatic checkpoints")
     add_search_limits(parser)
-    checkpoints = parser.add_argument_group("checkpoints")
+    checkpoints = parser.add_argument_group(f"{ADVANCED} for checkpoints")
     add_option(checkpoints, "--checkpoint FILE", "write a checkpoint every few minutes and on an early stop")
     add_option(checkpoints, "--resume FILE", "resume from a checkpoint of the same model, bounds and options")
     add_test_option(add_output_options(parser))

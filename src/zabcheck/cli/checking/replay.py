@@ -59,7 +59,7 @@ DESCRIPTION = """\
 Replay the counterexample or witness in a JSON report of `zabcheck check` or `zabcheck simulate`.
 If the trace no longer applies to the current model, repeat the stored search and report its result.
 
-A trace of the model zookeeper or its presets also runs on in-process reference servers, or on Apache
+A trace of the model zookeeper, failover or fle also runs on in-process reference servers, or on Apache
 ZooKeeper with --on apache. The servers are compared with the model after every step, and their
 recording is validated. A counterexample of a recipe runs with kazoo clients on a local ensemble."""
 

@@ -33,8 +33,8 @@ state space that is too large for `zabcheck check`. Each walk has faults and
 then a fair phase, in which every liveness goal must be reached. A violation is
 shrunk before it is shown.
 
-The walks draw the options that you do not set, if the model declares how; a
-preset such as failover does not. Without a model, they check zookeeper with
+The walks draw the options that you do not set, if the model declares how;
+failover, for example, does not. Without a model, they check zookeeper with
 --release (default: fixed).
 
 Finding no violation proves nothing, so the exit code is never 0."""

@@ -8,7 +8,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.checking.search_runner import OwnReport, suggest_commands
-from zabcheck.reports.commands.releases import serialize_release_check, summarize_release_check
+from zabcheck.reports.commands.release_check import (
+    detail_release_check,
+    serialize_release_check,
+    summarize_release_check,
+)
 from zabcheck.reports.commands.restart import serialize_restart, summarize_restart
 
 if TYPE_CHECKING:
@@ -37,9 +41,9 @@ def build_restart_report(args: argparse.Namespace, query: Query, result: Restart
 
 def build_release_report(args: argparse.Namespace, result: ReleaseCheck) -> OwnReport:
     """Return the report with the known bugs of a release."""
-    commands = tuple(suggest_commands(args, result)) if result.trace else ()
+    commands = tuple(suggest_commands(args, result)) if result.trace and args.json else ()
     return OwnReport(
         serialize_release_check(result),
         lambda written: summarize_release_check(result, (*written, *commands)),
-        lambda: summarize_release_check(result),
+        lambda: detail_release_check(result),
     )

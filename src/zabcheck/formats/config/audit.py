@@ -1,7 +1,9 @@
-"""Checks of ``zoo.cfg`` for ``zabcheck quorum``: mistakes that parse, but keep a server from starting or joining."""
+"""Checks of ``zoo.cfg``: mistakes that parse, but endanger the data or keep a server from starting or joining."""
 
 from __future__ import annotations
 
+import posixpath
+import re
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import replace
@@ -16,7 +18,7 @@ from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY
 from zabcheck.formats.config.zoo_cfg import load_checked_properties, parse_ensemble
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
     from zabcheck.formats.config.ensemble import EnsembleConfig, QuorumServer
     from zabcheck.formats.config.java_properties import JavaProperty
@@ -28,10 +30,13 @@ SASL_REQUIREMENTS = (
     ("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl"),
 )
 ONLY_ON_MASTER = "is supported only on ZooKeeper's master branch; 3.9.5 and earlier refuse to start"
+TEMPORARY_PATH = re.compile(r"/+((?:var/)?tmp)(?:/|$)")
+# ``DatadirCleanupManager`` starts only if the interval is positive. Its default is 0.
+POSITIVE_INTERVAL = re.compile(r"\+?0*[1-9]")
 
 
 def read_audited_ensemble(path: Path) -> EnsembleConfig:
-    """Read an ensemble, with warnings about duplicate addresses and about syntax that no release accepts.
+    """Read an ensemble, with warnings about its storage, duplicate addresses, and syntax that no release accepts.
 
     Raises:
         UsageError: the file is invalid, or its SASL settings contradict each other.
@@ -41,10 +46,30 @@ def read_audited_ensemble(path: Path) -> EnsembleConfig:
     ensemble = parse_ensemble(path, static)
     membership = load_properties(Path(ensemble.files[-1])) if len(ensemble.files) > 1 else {}
     warnings = (
+        *describe_storage_risks(ensemble.settings),
         *_describe_duplicate_addresses((*ensemble.voters, *ensemble.observers)),
         *_describe_unreleased_syntax(static | membership),
     )
     return replace(ensemble, warnings=(*warnings, *ensemble.warnings))
+
+
+def describe_storage_risks(settings: Mapping[str, str]) -> Iterator[str]:
+    """Yield a warning on data in a temporary directory, and one on a disk that nothing purges."""
+    keys_by_directory: dict[str, list[str]] = defaultdict(list)
+    for key in ("dataDir", "dataLogDir"):
+        if match := TEMPORARY_PATH.match(posixpath.normpath(settings.get(key, ""))):
+            keys_by_directory[f"/{match[1]}"].append(key)
+    for directory, keys in keys_by_directory.items():
+        yield (
+            f"a reboot or cleanup of {directory} can delete all data. Stop one server at a time, "
+            f"move its files, and set {' and '.join(keys)} to the new place"
+        )
+    is_complete = "dataDir" in settings  # and not a dynamic file, or a part of a zoo.cfg
+    if is_complete and not POSITIVE_INTERVAL.match(settings.get(PURGE_INTERVAL_KEY, "0")):
+        yield (
+            "autopurge is off, so old snapshots and logs can fill the disk. "
+            f"Set {PURGE_INTERVAL_KEY}=24, unless another job removes them"
+        )
 
 
 def _check_sasl_settings(properties: dict[str, JavaProperty]) -> None:

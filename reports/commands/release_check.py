@@ -1,0 +1,153 @@
+"""The report of ``zabcheck check --release R --quorum FILE``, as text and as JSON."""
+
+from __future__ import annotations
+
+from itertools import groupby
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
+
+from zabcheck.reports.commands.releases import (
+    CATALOG_NOTE,
+    DATA_HARM_PHRASE,
+    describe_bug,
+    describe_upgrade,
+    print_advice,
+    serialize_upgrade,
+)
+from zabcheck.reports.text.humanize import format_count, join_with_and
+from zabcheck.reports.tty.console import print_wrapped
+from zabcheck.reports.tty.summary import Field, Summary, label_warnings
+from zabcheck.traces.results.release_check import NO_ACTION, UPGRADE_ACTION
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from rich.console import Console
+
+    from zabcheck.traces.results.release_check import Exposure, ReleaseCheck, Upgrade
+
+REPLAYED_MARK = "!"
+DETAILS = Field("Details", "add --verbose, or run `zabcheck bugs NAME`")
+
+
+def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
+    """Return the keys that the check of a release adds to the result JSON."""
+    bugs = [
+        describe_bug(each.bug, result.release) | {"status": each.status, "exclusion": each.exclusion}
+        for each in result.exposures
+    ]
+    return {"all_bugs": bugs, "upgrade": serialize_upgrade(result.upgrade)}
+
+
+def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, str]] = ()) -> Summary:
+    """Return the default screen: what is wrong in the file, and then each action against a bug that harms data."""
+    possible = [each for each in result.exposures if each.status != "excluded"]
+    by_action: dict[str, list[Exposure]] = {}
+    for each in possible:
+        if each.bug.harms_data:
+            by_action.setdefault(each.bug.advice, []).append(each)
+    has_own_upgrade_line = possible and not (result.upgrade and UPGRADE_ACTION in by_action)
+    return Summary(
+        result.verdict,
+        _describe_verdict(result),
+        label_warnings(result.warnings),
+        lambda console: _print_actions(console, by_action, result.upgrade),
+        (
+            *([describe_upgrade(result.upgrade)] if has_own_upgrade_line else []),
+            _count_other_bugs(result, possible),
+            DETAILS,
+        ),
+        next_commands=tuple(commands),
+        warnings=result.warnings,
+    )
+
+
+def detail_release_check(result: ReleaseCheck) -> Summary:
+    """Return the screen of ``--verbose``: each bug that the file does not exclude, with what it needs."""
+    bugs = [bug for bug in serialize_release_check(result)["all_bugs"] if bug["status"] != "excluded"]
+    count = (
+        f"{sum(bug['harms_data'] for bug in bugs)} can {DATA_HARM_PHRASE}, worst first. A bug that is "
+        '"replayed" has a counterexample on the model of this ensemble; one that "may apply" is not ruled out'
+    )
+    return Summary(
+        result.verdict,
+        _describe_verdict(result),
+        (
+            *label_warnings(result.warnings),
+            *((Field("Known bugs", count), describe_upgrade(result.upgrade)) if bugs else ()),
+        ),
+        lambda console: print_advice(console, bugs),
+        (Field("Excluded", _describe_exclusions(result.exposures)), CATALOG_NOTE),
+        next_commands=tuple(("Details", f"zabcheck bugs {bug['name']}") for bug in bugs[:1]),
+    )
+
+
+def _describe_verdict(result: ReleaseCheck) -> str:
+    if result.trace:
+        return f"{result.subject} can {result.properties[result.trace.property].fault}"
+    return f"{result.subject}: {result.reason}"
+
+
+def _print_actions(console: Console, by_action: dict[str, list[Exposure]], upgrade: Upgrade | None) -> None:
+    """Print each action with the bugs that it addresses, and then the bugs that have none."""
+    if not by_action:
+        return
+    bugs = [each for group in by_action.values() for each in group]
+    heading = Text(f"Actions for {format_count(len(bugs), 'known bug')}, worst first", style="bold")
+    if any(each.is_replayed for each in bugs):
+        heading.append(f" ({REPLAYED_MARK} replayed on this ensemble's model)", style="not bold dim")
+    print_wrapped(console, heading, indent=0, hanging=2)
+    for action, group in by_action.items():
+        if action != NO_ACTION:
+            text = _describe_upgrade_action(upgrade) if upgrade and action == UPGRADE_ACTION else action
+            print_wrapped(console, Text(f"- {text[0].upper()}{text[1:]}"), indent=0, hanging=2)
+            print_wrapped(console, Text("; ").join(_name_by_harm(group)), indent=4, hanging=2)
+    if NO_ACTION in by_action:
+        print_wrapped(console, Text("- No action is known"), indent=0)
+        for row in _name_by_harm(by_action[NO_ACTION]):
+            print_wrapped(console, row, indent=4, hanging=2)
+
+
+def _describe_upgrade_action(upgrade: Upgrade) -> str:
+    """Describe an upgrade with every bug that it adds and that can harm data."""
+    groups = groupby(
+        (bug for bug in upgrade.adds if bug.harms_data),
+        lambda bug: bug.harm.label if bug.faults else f"{bug.harm.label} without a fault",
+    )
+    added = "; ".join(f"{', '.join(bug.name for bug in bugs)} ({harm})" for harm, bugs in groups)
+    return f"upgrade to {upgrade.release}{f', but it adds {added}' if added else ''}. {upgrade.steps}"
+
+
+def _name_by_harm(exposures: Iterable[Exposure]) -> Iterator[Text]:
+    """Yield each harm with the names of its bugs. ``exposures`` are sorted by harm."""
+    for harm, group in groupby(exposures, attrgetter("bug.harm")):
+        yield Text.assemble((f"{harm.label}: ", "yellow"), Text(", ").join(map(_format_name, group)))
+
+
+def _format_name(exposure: Exposure) -> Text:
+    mark = REPLAYED_MARK if exposure.is_replayed else ""
+    note = "" if exposure.bug.faults else " (without a fault)"
+    return Text.assemble((exposure.bug.name + mark, "cyan"), note)
+
+
+def _count_other_bugs(result: ReleaseCheck, possible: Sequence[Exposure]) -> Field:
+    harmless = sum(not each.bug.harms_data for each in possible)
+    return Field(
+        "Note",
+        f"the catalog has selected consensus bugs, not every ZooKeeper bug. It has {harmless} more that harm no data, "
+        f"and {len(result.exposures) - len(possible)} that this file rules out",
+    )
+
+
+def _describe_exclusions(exposures: Iterable[Exposure]) -> str:
+    names_by_reason: dict[str, list[str]] = {}
+    for each in exposures:
+        if each.status == "excluded":
+            names_by_reason.setdefault(each.exclusion, []).append(each.bug.name)
+    reasons = [
+        f"{names[0] if len(names) == 1 else format_count(len(names), 'bug')} because {reason}"
+        for reason, names in sorted(names_by_reason.items())
+    ]
+    return f"{join_with_and(reasons)}, if all servers have these settings" if reasons else "no bug"
