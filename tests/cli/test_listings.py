@@ -41,8 +41,10 @@ def test_lists_each_built_in_model_on_one_line(zabcheck: Callable[..., Any], gol
 
 
 @pytest.mark.parametrize("command", ["models", "properties", "variants"])
-def test_describes_a_user_model(zabcheck, golden_output, command: str) -> None:
-    golden_output(zabcheck(command, Path(TWO_PHASE_COMMIT).absolute()))
+def test_describes_a_user_model(zabcheck, golden_output, monkeypatch, command: str) -> None:
+    # The commands in the output repeat the path, so an absolute one would decide where the lines break.
+    monkeypatch.chdir(Path(__file__).parents[2])
+    golden_output(zabcheck(command, TWO_PHASE_COMMIT))
 
 
 @pytest.mark.slow
