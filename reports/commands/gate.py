@@ -96,9 +96,9 @@ class GateResult:
     @property
     def shown_caveats(self) -> tuple[Caveat, ...]:
         """`all_caveats`. For a pass, a count replaces the `counted_caveats`, which may explain any other status."""
-        if self.status != "passed" or not self.counted_caveats:
+        kept = tuple(caveat for caveat in self.all_caveats if str(caveat) not in self.counted_caveats)
+        if self.status != "passed" or kept == self.all_caveats:
             return self.all_caveats
-        kept = (caveat for caveat in self.all_caveats if str(caveat) not in self.counted_caveats)
         return *kept, Caveat("Note", self.inapplicable)
 
     @property

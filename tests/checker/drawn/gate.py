@@ -90,6 +90,15 @@ def _predict_walks(trial, result, *, is_strict):
     return "undecided" if is_strict and is_undecided else "passed"
 
 
+def _list_required_texts(trial, result, status):
+    """Return what each report must have. A passing search only counts the unselected properties that it skips."""
+    unchecked = {*trial.answer.list_with_verdict("not checked")} - {*trial.answer.list_names("goal")}
+    if status != "passed" or result.walks or not unchecked or trial.case.query.properties:
+        return [caveat.text for caveat in result.caveats]
+    count = "1 property needs" if len(unchecked) == 1 else f"{len(unchecked)} properties need"
+    return [f"{count} other options", *(text for label, text in result.caveats if label != "Not checked")]
+
+
 def _compare_reports(trial, kind, command, result, status):
     run = run_command(f"{command} --jobs=1 --junit=gate.xml --markdown=gate.md")
     (cell,) = run.document["cells"]
@@ -115,5 +124,5 @@ def _compare_reports(trial, kind, command, result, status):
         "Markdown": html.unescape(re.sub(r"\\(\W|_)", r"\1", markdown)),
     } | ({"terminal": run.screen} if status == "passed" else {})
     for name, output in outputs.items():
-        missing = list_missing([caveat.text for caveat in result.caveats], output)
+        missing = list_missing(_list_required_texts(trial, result, status), output)
         trial.expect(f"{kind}: caveats missing in {name}", command, missing, [])
