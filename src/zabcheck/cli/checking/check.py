@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import shlex
+from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
+from zabcheck.api import reads_recording
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.dsl.scope import format_flags
@@ -13,7 +15,7 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.checkpoint_log import is_stopped
 from zabcheck.checker.exploration.problem import MAX_WORKERS
 from zabcheck.checker.exploration.watchdog import enforce_limits
-from zabcheck.cli.arguments import CommandParser, add_option, format_command
+from zabcheck.cli.arguments import ADVANCED, CommandParser, add_option, format_command
 from zabcheck.cli.checking.regression_test import (
     add_test_option,
     check_test_destination,
@@ -40,6 +42,9 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult
+    from zabcheck.cli.checking.search_runner import OwnReport
+    from zabcheck.traces.results.restart_check import RestartCheck
 
 # Unlike the time limit, these limits count the saved states, so an unchanged command would stop at the same place.
 _CHANGE_BY_STOP_CAUSE = {
@@ -55,7 +60,7 @@ its properties. A safety counterexample is a shortest one. Ctrl-C stops the
 search and prints the partial result.
 
 Without a model, run the standard suite, which checks both guarantees of Zab in
-several scopes, and along random walks with random options. Its only bound is --release (default: fixed).
+several small searches, and along random walks with random options. Its only bound is --release (default: fixed).
 
 `zabcheck check --release R --quorum zoo.cfg` lists the known bugs that can lose or
 corrupt data in that ensemble, and what to do about each. It replays known
@@ -86,7 +91,7 @@ def build_parser() -> CommandParser:
         "--html, --export and --diagram show the first"
     )
     add_option(parser, "--all-violations", help_text)
-    group = parser.add_argument_group("search")
+    group = parser.add_argument_group(f"{ADVANCED} of the search")
     add_engine_option(group)
     help_text = "number of threads; does not affect the result (default: one per CPU, or one per MPI rank)"
     add_option(group, "--workers N", help_text, type=IntegerParser(1, MAX_WORKERS))
@@ -100,7 +105,7 @@ def build_parser() -> CommandParser:
     add_option(group, "--no-liveness", "skip liveness properties, which need a second pass and more memory")
     add_option(group, "--no-cache", "do not read or write cached transition tables and automatic checkpoints")
     add_search_limits(parser)
-    checkpoints = parser.add_argument_group("checkpoints")
+    checkpoints = parser.add_argument_group(f"{ADVANCED} for checkpoints")
     add_option(checkpoints, "--checkpoint FILE", "write a checkpoint every few minutes and on an early stop")
     add_option(checkpoints, "--resume FILE", "resume from a checkpoint of the same model, bounds and options")
     add_test_option(add_output_options(parser))
@@ -124,8 +129,16 @@ def _run_suite(arguments: Sequence[str]) -> int:
         args, queries = parse_suite(build_parser(), arguments)
     test_file = check_test_destination(args)
     writer, charts = open_reports(args)
-    result, query = search_suite(args, queries) if queries else replay_release(args)
-    report_result(args, query, result, writer, charts)
+    if queries:
+        result, query = search_suite(args, queries)
+        report_result(args, query, result, writer, charts)
+    else:
+        from zabcheck.cli.checking.zookeeper_reports import build_release_report
+
+        result, query = replay_release(args)
+        report_result(
+            args, query, result, writer, charts, build_own=partial(build_release_report, args, result)
+        )
     if test_file and result.counterexample and result.counterexample.property not in query.model.properties:
         print_stderr("zabcheck: note: no test was written, because a test cannot check refinement")
     else:
@@ -164,7 +177,9 @@ def _run_search(arguments: Sequence[str]) -> int:
             print_stderr(f"  {format_command(args, '--compose')}")
     writer, charts = open_reports(args)
     result = search(args, query)
-    report_result(args, query, result, writer, charts)
+    report_result(
+        args, query, result, writer, charts, build_own=partial(_build_own_report, args, query, result)
+    )
     for note in result.search_notes:
         if note.kind is NoteKind.CHECKPOINT_FAILED:
             defer_error(UsageError(note.detail))
@@ -173,6 +188,14 @@ def _run_search(arguments: Sequence[str]) -> int:
     if is_saved and is_stopped(result) and not args.quiet:
         _suggest_resuming(args.checkpoint, result.stop_reason)
     return STATUS_BY_VERDICT[result.verdict]
+
+
+def _build_own_report(args: argparse.Namespace, query: Query, result: CheckResult) -> OwnReport | None:
+    if not reads_recording(query.model):
+        return None
+    from zabcheck.cli.checking.zookeeper_reports import build_restart_report
+
+    return build_restart_report(args, query, cast("RestartCheck", result))
 
 
 def _suggest_resuming(checkpoint: str, reason: StopReason | None) -> None:
