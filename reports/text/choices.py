@@ -136,7 +136,7 @@ def _describe_writes(writes: ClientWrites) -> str:
     )
     if writes.is_count_exact:
         return f"{count}{paths} ({period})"
-    logged = f"at least {count}{paths} ({period}; missing logs may hide others)"
+    logged = f"at least {count}{paths} ({period} for the counted ones; missing logs may hide others)"
     return f"{logged}, and {states}" if states else logged
 
 

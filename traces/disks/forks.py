@@ -23,7 +23,9 @@ from zabcheck.traces.readers.supervision import report_progress
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.readers.disks.log_index import LogSegment
 
 # Each server writes its configuration below this path at its own time.
 SYSTEM_PREFIX = "/zookeeper/"
@@ -92,6 +94,12 @@ def read_time(disk: Disk, zxid: int) -> int | None:
         for _, payload in read_segments(clip_runs(disk.runs, zxid, zxid)):
             return decode_txn(payload, "a transaction").time
     return None
+
+
+def decode_segments(segments: Iterable[LogSegment]) -> Iterator[DecodedTxn]:
+    for _, payload in read_segments(segments):
+        report_progress("comparing the transaction logs")
+        yield decode_txn(payload, "a transaction")
 
 
 def _read_write_times(disk: Disk) -> dict[int, int]:

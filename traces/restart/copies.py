@@ -11,6 +11,7 @@ from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.forks import find_fork, have_different_records
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
+from zabcheck.traces.disks.unconfirmed_records import list_unconfirmed_records
 from zabcheck.traces.disks.unlinked import has_other_history, have_same_beginning, list_missed_writes
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.restart.ranges import Ranges
@@ -132,7 +133,10 @@ def list_holders(copy: Disk, disks: Sequence[Disk], others: Sequence[Disk] = ())
     if not (end := {*ranges.list_history(copy)[-1:]}):
         return [*disks]
     return [
-        disk for disk in disks if end <= {*ranges.list_history(disk)} and not _is_contradicted(disk, copy)
+        disk
+        for disk in disks
+        if end <= {*ranges.list_history(disk)}
+        and not (_is_contradicted(disk, copy) or list_unconfirmed_records(copy, disk, disks))
     ]
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from itertools import combinations, product
 from typing import TYPE_CHECKING
 
@@ -11,6 +11,7 @@ from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.formats.zxids import get_counter, make_zxid
 from zabcheck.traces.disks.forks import has_reversed_times, have_different_records, list_different_records
 from zabcheck.traces.disks.replicas import compare_replicas
+from zabcheck.traces.disks.unconfirmed_records import list_unconfirmed_records
 from zabcheck.traces.disks.unlinked import (
     have_same_beginning,
     list_missed_writes,
@@ -48,6 +49,8 @@ class TreeComparer:
 
         ``shows_damage`` is whether the servers' logs show a lost disk or a wrong tree.
         """
+        found = [*found]
+        self.list_unconfirmed_records = cache(partial(list_unconfirmed_records, others=found))
         self._may_precede = cache(may_precede)
         self._has_reversed_times, self._shows_damage = cache(has_reversed_times), shows_damage
         self._list_unconfirmed = cache(self._compute_unconfirmed)

@@ -12,13 +12,18 @@ from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import get_parent_path
-from zabcheck.formats.transactions import decode_txn, get_type_name, list_changed_paths
+from zabcheck.formats.transactions import get_type_name, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter, get_epoch, make_zxid
-from zabcheck.traces.disks.forks import find_fork, list_different_records, read_time, share_record
+from zabcheck.traces.disks.forks import (
+    decode_segments,
+    find_fork,
+    list_different_records,
+    read_time,
+    share_record,
+)
 from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.unlinked import find_last_common_write, have_same_beginning, list_missed_writes
-from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs, read_segments
-from zabcheck.traces.readers.supervision import report_progress
+from zabcheck.traces.readers.disks.log_index import LogSegment, clip_runs
 from zabcheck.traces.restart.ranges import Ranges, Span
 
 if TYPE_CHECKING:
@@ -67,9 +72,7 @@ class OwnPart(NamedTuple):
         return isinstance(zxid, int) and any(first <= zxid <= last for first, last in self.spans)
 
     def read(self) -> Iterator[DecodedTxn]:
-        for _, payload in read_segments(self.segments):
-            report_progress("planning the recovery")
-            yield decode_txn(payload, "a transaction")
+        return decode_segments(self.segments)
 
 
 class HistoryComparer:
@@ -181,8 +184,14 @@ class HistoryComparer:
         doubtful: dict[str, None] = {}
         # A log that a SNAP has bridged can misplace the end of an epoch.
         confirmed = find_last_common_write(own, others)
+        # A server that has joined another history appends its records to the log of the first.
+        replayed = {
+            (txn.zxid, txn.time)
+            for first, last in part.spans
+            for txn in decode_segments(clip_runs(other.runs, max(first, other.snapshot_zxid + 1), last))
+        }
         for txn in part.read():
-            is_request = get_type_name(txn.type) not in EXPIRIES
+            is_request = get_type_name(txn.type) not in EXPIRIES and (txn.zxid, txn.time) not in replayed
             if is_request and (paths := [*list_changed_paths(txn.effective_operations)]):
                 if not is_applied(txn.zxid):
                     writes.is_complete = False
@@ -202,10 +211,12 @@ class HistoryComparer:
 
         writes.paths = select_differing((*changed, *unlogged))
         writes.has_undone = not changed.keys() <= writes.paths.keys()
-        writes.other_paths = select_differing(unexplained)
+        unconfirmed = self._ensemble.trees.list_unconfirmed_records(holder, other)
+        writes.other_paths = select_differing(unexplained) | dict.fromkeys(unconfirmed)
         # Only a record in both logs shows that two different trees mean the same transactions by their common zxids.
         is_linked = holder.has_record(part.last_common) and other.has_record(part.last_common)
-        may_miss_writes = unexplained or (are_rivals and part.last_common and not is_linked)
+        is_uncounted = not changed.keys() >= {*unconfirmed}
+        may_miss_writes = unexplained or is_uncounted or (are_rivals and part.last_common and not is_linked)
         writes.is_complete &= not may_miss_writes
         return writes
 
@@ -256,9 +267,15 @@ class HistoryComparer:
     def began_after(self, one: Disk, other: Disk) -> bool:
         """Return whether the clocks show that the last epoch of one history began after the other had ended."""
         end = other.covered_or_logged_zxid
-        start_time = read_time(one, make_zxid(get_epoch(one.covered_or_logged_zxid)) + 1)
-        end_time = read_time(other, end) if get_epoch(end) == other.possible_epoch else None
+        start_time = self._read_time(one, make_zxid(get_epoch(one.covered_or_logged_zxid)) + 1)
+        end_time = self._read_time(other, end) if get_epoch(end) == other.possible_epoch else None
         return start_time is not None and end_time is not None and start_time > end_time
+
+    def _read_time(self, disk: Disk, zxid: int) -> int | None:
+        """Return the time of a transaction in a disk's history, which may be only in the log of a relative."""
+        return read_time(
+            next((each for each in self.list_relatives(disk) if each.has_record(zxid)), disk), zxid
+        )
 
     def served_after(self, one: Disk, other: Disk, copies: Sequence[Disk]) -> bool:
         """Return whether the epochs or the clocks show that one history served later, and neither contradicts that."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import islice
+from itertools import islice, permutations, starmap
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import UsageError
@@ -210,7 +210,11 @@ class StoppedEnsemble:
             or disk.is_sound
             or not (disk.recovery.damage or disk.recovery.lacks_transactions)
         ]
-        return any(compare_logs(disks)) or any(self.trees.check(whole))
+        return (
+            any(compare_logs(disks))
+            or any(self.trees.check(whole))
+            or any(starmap(self.trees.list_unconfirmed_records, permutations(disks, 2)))
+        )
 
     def build_problem(self, disks: Mapping[int, Disk], *, has_copies: bool = False) -> RestartProblem:
         """Return the problem of a start on ``disks``. Without ``has_copies``, a later copy is a doubt."""

@@ -485,3 +485,41 @@ def test_a_plan_names_no_logs_if_a_snap_has_only_skipped_records(tmp_path):
     written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
     write_parts(tmp_path, leader, (0, written), (0, written), (written[2], written[:1], written[3:]))
     assert check(tmp_path).plan.unloaded_records == ()
+
+
+@pytest.mark.parametrize("place", ["version-2", "version-2.bak"])
+@pytest.mark.parametrize("fate", ["kept", "deleted", "omitted", "reset"])
+def test_logs_without_a_snapshot_are_compared_with_the_purged_disks(fate, place, tmp_path):
+    first = create_nodes(leader := Leader(), "/a", "/b", "/c")
+    write_parts(tmp_path / "old", leader, (0, first[1:]))
+    if fate == "reset":
+        leader = Leader()
+        leader.time = 1_780_000_000_000
+    elif fate == "omitted":
+        leader.start_epoch(first[0])
+    later = create_nodes(leader, "/d", "/e", "/f", "/g")
+    later += [leader.commit(leader.delete("/c"))] if fate == "deleted" else create_nodes(leader, "/h")
+    folder = write_parts(tmp_path / "r", leader, *[(later[-1], later[-1:])] * 3)
+    shutil.rmtree(folder / "s3" / place, ignore_errors=True)
+    shutil.copytree(
+        tmp_path / "old/s1/version-2", folder / "s3" / place, ignore=shutil.ignore_patterns("snap*")
+    )
+    result = check(folder)
+    losses = [{*each.loss.paths} for each in result.plan.choices]
+    if fate in ("kept", "deleted"):
+        assert (losses, bool(result.plan.procedure)) == ([], True)
+    else:
+        assert (losses, result.verdict == "holds") == ([{"/b", "/c"}], False)
+
+
+def test_a_choice_does_not_count_the_writes_that_both_logs_have(tmp_path):
+    """Server 3 joined two emptied servers with its old disk, and appended their later writes to its log."""
+    replaced = create_nodes(old := Leader(), "/old", "/older", "/oldest", "/last")
+    new = Leader()
+    new.time = 1_780_000_000_000
+    written = create_nodes(new, "/a", "/b", "/shared")
+    write_parts(tmp_path, new, (0, written), (0, written), (0, written[2:]))
+    old.write_log(tmp_path / "s3", replaced[:2])
+    old.write_snapshot(tmp_path / "s3", replaced[-1])
+    (choice,) = (each for each in check(tmp_path).plan.choices if each.source != 3)
+    assert (choice.loss.given_up.count, choice.loss.given_up.last_time < new.time) == (2, True)
