@@ -97,7 +97,7 @@ def _print_actions(console: Console, by_action: dict[str, list[Exposure]], upgra
     bugs = [each for group in by_action.values() for each in group]
     heading = Text(f"Actions for {format_count(len(bugs), 'known bug')}, worst first", style="bold")
     if any(each.is_replayed for each in bugs):
-        heading.append(f" ({REPLAYED_MARK} replayed on this ensemble's model)", style="not bold dim")
+        heading.append(f" ({REPLAYED_MARK} reproduced; the others may apply)", style="not bold dim")
     print_wrapped(console, heading, indent=0, hanging=2)
     for action, group in by_action.items():
         if action != NO_ACTION:

@@ -96,8 +96,8 @@ UNMODELED = (
         harm=Harm.WRITE_LOST,
         precondition="the admin command `restore`, then an election",
         feature=Feature.RESTORE,
-        action="instead of `restore`, stop all servers, move the contents of every version-2 aside, and then copy the "
-        "backup to each dataDir/version-2/snapshot.ZXID (its last_zxid, without 0x)",
+        action="instead of the admin command `restore`, stop all servers, move the contents of every version-2 "
+        "aside, and then copy the backup to each dataDir/version-2/snapshot.ZXID (its last_zxid, without 0x)",
         trigger="An operator restores a backup with the admin command. At the next election, the servers return to "
         "their former data, and lose all writes since the restore.",
         sign='"Restored to a new database". `zabcheck validate` warns from that line on.',

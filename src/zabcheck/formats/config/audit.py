@@ -62,7 +62,7 @@ def describe_storage_risks(settings: Mapping[str, str]) -> Iterator[str]:
     for directory, keys in keys_by_directory.items():
         yield (
             f"a reboot or cleanup of {directory} can delete all data. Stop one server at a time, "
-            f"move its files, and set {' and '.join(keys)} to the new place"
+            f"move its whole {' and '.join(keys)}, and correct its zoo.cfg"
         )
     is_complete = "dataDir" in settings  # and not a dynamic file, or a part of a zoo.cfg
     if is_complete and not POSITIVE_INTERVAL.match(settings.get(PURGE_INTERVAL_KEY, "0")):
