@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.counterexample.replay import build_violation_context
+from zabcheck.checker.counterexample.unreduced import UnconfirmedTraceError, replay_unreduced
 from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
@@ -47,7 +48,11 @@ ASYMMETRIC_START = (
 
 
 def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
-    """Return the result of a finished search, replaying its counterexamples and witness."""
+    """Return the result of a finished search, replaying its counterexamples and witness.
+
+    Raises:
+        UnconfirmedTraceError: the model is a reduction, and a trace is no run of `Problem.unreduced`.
+    """
     selection, hits = problem.selection, stats.hits
     selection.require_current(problem.model)
     explicit = {*problem.options.properties, problem.options.witness}
@@ -70,15 +75,18 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
     cut = sum(problem.count_constraint_hits(stats.fired).values())
     violated.sort(key=lambda p: (p.kind in LIVENESS_KINDS, hits[p.name].depth))
     reported = violated if problem.options.all_violations else violated[:1]
-    traces = tuple(_build_hit_trace(problem, p, hits[p.name]) for p in reported)
+    witnessed = [name for name in hits if name == problem.options.witness]
+    if problem.unreduced:
+        by_name = _confirm_hits(problem, stats, [p.name for p in violated], witnessed)
+    else:
+        names = (*(p.name for p in reported), *witnessed)
+        by_name = {n: _build_hit_trace(problem, problem.model.properties[n], hits[n]) for n in names}
+    traces = tuple(by_name[p.name] for p in reported)
     counterexample = traces[0] if traces else None
-    witness = None
-    if (name := problem.options.witness) is not None and name in hits:
-        witness = _build_hit_trace(problem, problem.model.properties[name], hits[name])
+    witness = by_name[witnessed[0]] if witnessed else None
     undecided_run = _build_undecided_run(problem, stats) if verdict == "incomplete" else None
-    violation = (
-        build_violation_context(problem.model, counterexample, problem.variants) if counterexample else None
-    )
+    traced = problem.unreduced or problem.model
+    violation = build_violation_context(traced, counterexample, problem.variants) if counterexample else None
     model_remarks = problem.model.remarks_on(problem.scope, violation)
     if stats.walks and stats.walks.drawn:  # the walks were not confined to this scope
         model_remarks = tuple(
@@ -375,6 +383,20 @@ def _build_undecided_run(problem: Problem, stats: SearchStats) -> Trace | None:
         return None
     trace = _build_hit_trace(problem, hit.liveness_violation.liveness.prop, hit)
     return replace(trace, cycle_from=None) if trace.cycle_from == len(trace.steps) else trace
+
+
+def _confirm_hits(
+    problem: Problem, stats: SearchStats, violated: list[str], witnessed: list[str]
+) -> dict[str, Trace]:
+    """Return a trace of the unreduced model for each name. Even a violation that is not shown needs that evidence."""
+    if not (violated or witnessed):
+        return {}
+    evaluator, traces = problem.build_unreduced_evaluator(), {}
+    for name in (*violated, *witnessed):
+        if (trace := replay_unreduced(evaluator, name, stats.hits[name].build_path)) is None:
+            raise UnconfirmedTraceError(next(iter(violated), None))
+        traces[name] = trace
+    return traces
 
 
 def _build_hit_trace(problem: Problem, prop: Property, hit: PropertyHit) -> Trace:

@@ -1,16 +1,16 @@
 """Checks the vote-by-vote ``failover`` in a reduced model first, and takes every trace from the unreduced one.
 
-`zabcheck.model.zookeeper.presets.reductions` defines the reduced models. Their runs skip or repeat notifications, so
-they would not replay on servers. A reduced search therefore decides a query only if it has no trace to show,
-and the model has not contradicted the premise of a reduction.
+`zabcheck.model.zookeeper.presets.reductions` defines the reduced models. Their runs may skip or repeat
+notifications. A reduced search therefore decides a query only if the unreduced model can take the steps of its traces,
+and the model has not contradicted the premise of a reduction. Otherwise the search is repeated without reductions.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.counterexample.unreduced import UnconfirmedTraceError
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS, PropertyKind
 from zabcheck.checker.dsl.model import has_user_code
@@ -40,29 +40,48 @@ def run_reduced(query: Query, engine: str | None) -> CheckResult:
         if is_resumed and reductions.is_reducible(query.varied_scope):
             return append_remarks(result, UNREDUCED_CHECKPOINT)
         return result
-    options, counterexample, remarks = query.options, None, []
-    # The first violation is enough to start the unreduced search, which needs the remaining time.
+    options, violated, remarks = query.options, None, []
     reduced = replace(
-        query, model=reduction.build_model(), options=replace(options, all_violations=False), earlier=()
+        query,
+        model=reduction.build_model(),
+        unreduced=query.model,
+        # With `all_violations`, the first one starts the unreduced search, which needs the remaining time.
+        options=replace(options, all_violations=False),
+        earlier=(),
     )
     with enforce_limits(options.limits):
-        # If the error is in the protocol rather than in a reduction, the unreduced search raises it again.
-        with suppress(ContractError):
+        try:
             result = run_query(reduced, engine)
+        except ContractError:
+            pass  # if the error is in the protocol rather than in a reduction, the unreduced search raises it again
+        except UnconfirmedTraceError as error:
+            violated = error.violated
+        else:
+            violated = result.counterexample.property if result.counterexample else None
             if has_false_premise(result):
                 remarks.append(f"the search was repeated without reductions, because {result.reason}")
-            elif not result.trace:
+            elif not _needs_unreduced_search(query, reduction, result):
                 return replace(result, model=query.model.name, reductions=reduction.names)
-            counterexample = result.counterexample
         result = run_query(replace(query, options=replace(options, resume=None)), engine)
-    if counterexample is None or result.verdict == "violated":
+    if violated is None or result.verdict == "violated":
         return append_remarks(result, *remarks)
-    return _add_unconfirmed_violation(result, counterexample.property)
+    return _add_unconfirmed_violation(result, violated)
 
 
 def has_false_premise(result: CheckResult) -> bool:
     """Return whether a search has stopped because the model contradicts the premise of a reduction."""
     return result.stop_reason is not None and result.stop_reason.cause is StopCause.PREMISE
+
+
+def _needs_unreduced_search(query: Query, reduction: Reduction, result: CheckResult) -> bool:
+    """Return whether the reduced ``result`` is insufficient, although its counterexample and witness are confirmed."""
+    options = query.options
+    if result.undecided_run or (result.counterexample and options.all_violations):
+        return True
+    # The checkpoint of a search for a witness can be resumed without --witness. Then no trace confirms the goal.
+    reached = {name for name, outcome in result.properties.items() if outcome.verdict == "reached"}
+    unconfirmed = reached.intersection(options.properties) - {options.witness}
+    return reduction is reductions.WITH_DUPLICATES and bool(unconfirmed)
 
 
 def _add_unconfirmed_violation(result: CheckResult, name: str) -> CheckResult:
@@ -86,12 +105,15 @@ def _select_reduction(query: Query) -> Reduction | None:
     if options.resume:
         stored = read_stored_query(options.resume).get("model")
         return next((each for each in reductions.ALL if each.model_name == stored), None)
-    if options.witness or options.symmetry or not reductions.is_reducible(query.varied_scope):
+    if options.symmetry or not reductions.is_reducible(query.varied_scope):
         return None
-    kinds = {query.model.properties[name].kind for name in options.properties}
-    is_safety_only = (
-        kinds <= {*SAFETY_KINDS, PropertyKind.FINAL}
-        if kinds
-        else not options.liveness or query.scope.liveness == "off"
-    )
-    return reductions.WITH_DUPLICATES if is_safety_only else reductions.EXACT
+    return reductions.WITH_DUPLICATES if _allows_extra_runs(query) else reductions.EXACT
+
+
+def _allows_extra_runs(query: Query) -> bool:
+    """Return whether extra runs cannot make the query pass. The unreduced model confirms the goal of a witness."""
+    options = query.options
+    if not options.properties:
+        return not options.liveness or query.scope.liveness == "off"
+    kinds = {query.model.properties[name].kind for name in options.properties if name != options.witness}
+    return kinds <= {*SAFETY_KINDS, PropertyKind.FINAL}

@@ -9,7 +9,11 @@ import zabcheck.checks.reduction
 from tests.checker.agreement import facts, needs_core, verdicts
 from tests.model.zookeeper.test_composition import collect
 from zabcheck.checker import Limits, Options, UsageError, check
+from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.exploration.query import build_query
+from zabcheck.checker.run import run_query
+from zabcheck.checks.reduction import run_reduced
 from zabcheck.model.zookeeper.assertions import own_round
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.presets import failover, reductions
@@ -22,6 +26,7 @@ from zabcheck.model.zookeeper.transitions import replication
 pytestmark = [pytest.mark.slow, needs_core]
 
 SMALL = {"servers": 2}
+SAFETY = {"liveness": False}
 
 
 def check_reduced(scope, variant=(), **options):
@@ -80,7 +85,8 @@ def test_duplicates_reach_no_further_goal(bounds, counts):
         ({}, {"properties": ("Leadership1", "Deadlock")}, WITH_DUPLICATES.names),
         ({}, {"liveness": False}, WITH_DUPLICATES.names),
         ({"liveness": "off"}, {}, WITH_DUPLICATES.names),
-        ({}, {"witness": "Diff"}, ()),
+        ({}, {"witness": "Diff"}, EXACT.names),
+        ({}, {"properties": ("P1s", "Diff"), "witness": "Diff"}, WITH_DUPLICATES.names),
         ({"resets": 1}, {}, ()),
         ({"election": "coarse"}, {}, ()),
     ],
@@ -93,19 +99,97 @@ def test_a_pass_uses_only_the_reductions_that_preserve_its_properties(bounds, op
     assert (reduced.distinct_states < unreduced.distinct_states) == bool(names)
 
 
+def describe_traces(result):
+    """Return what must not depend on the reductions. Equally short traces may differ in their steps."""
+    traces = filter(None, (result.counterexample, result.witness))
+    return (
+        result.verdict,
+        [(trace.property, len(trace.steps)) for trace in traces],
+        [name for name, outcome in result.properties.items() if outcome.verdict == "violated"],
+        [bug.name for bug in result.known_bugs],
+    )
+
+
+def search_both_ways(bounds, variant, options):
+    """Return the query, and the results with and without reductions."""
+    query = build_query(failover.model, bounds, Options(cache=False, **options), variant)
+    return query, run_reduced(query, None), run_query(query)
+
+
+def witness(goal):
+    return {"properties": (goal,), "witness": goal}
+
+
+@pytest.mark.parametrize(
+    ("bounds", "variant", "options", "reduction"),
+    [
+        pytest.param(SMALL, "acknowledged-before-logged", SAFETY, WITH_DUPLICATES, id="duplicates"),
+        pytest.param(SMALL, "value-mangled", {}, EXACT, id="exact"),
+        pytest.param(SMALL, "ZOOKEEPER-2845", SAFETY, WITH_DUPLICATES, id="two properties"),
+        pytest.param(SMALL, "ZOOKEEPER-4646", SAFETY, WITH_DUPLICATES, id="assertion"),
+        pytest.param({}, "ZOOKEEPER-975", SAFETY, WITH_DUPLICATES, id="election"),
+        pytest.param(SMALL, (), witness("TwoEpochsEstablished"), WITH_DUPLICATES, id="witness"),
+        pytest.param(SMALL, (), {"witness": "Diff"}, EXACT, id="witness of a pass"),
+        pytest.param(
+            SMALL, "ZOOKEEPER-2845", SAFETY | {"witness": "WriteDelivered"}, WITH_DUPLICATES, id="both"
+        ),
+        *(
+            pytest.param({}, variant, options, WITH_DUPLICATES, marks=pytest.mark.long, id=name)
+            for name, variant, options in (
+                ("no-trunc", "no-trunc", {"properties": ("P2",)}),
+                ("vote-by-sid", "vote-by-sid", SAFETY),
+                ("three servers", (), witness("UnannouncedCommitSurvives")),
+            )
+        ),
+    ],
+)
+def test_a_trace_of_the_reduced_search_is_a_shortest_unreduced_run(bounds, variant, options, reduction):
+    query, reduced, unreduced = search_both_ways(bounds, variant, options)
+    assert (reduced.model, reduced.reductions) == ("failover", reduction.names)
+    assert describe_traces(reduced) == describe_traces(unreduced)
+    assert reduced.trace
+    for trace in filter(None, (reduced.counterexample, reduced.witness)):
+        assert replay_trace(failover.model, query.varied_scope, trace).result.trace == trace
+
+
 @pytest.mark.parametrize(
     ("bounds", "variant", "options"),
     [
-        ({}, "acknowledged-before-logged", {"liveness": False}),
-        ({}, "value-mangled", {}),
-        ({"rounds": 1}, (), {"properties": ("Recovery",)}),
+        pytest.param(SMALL | {"start": "cold"}, "value-mangled", SAFETY, id="counterexample"),
+        pytest.param(SMALL | {"start": "cold"}, (), witness("LeaderElected"), id="witness"),
+        pytest.param(SMALL | {"election": "fine"}, "uptodate-forgotten", SAFETY, id="deadlock"),
+        pytest.param(
+            SMALL | {"election": "fine"}, "uptodate-forgotten", {"properties": ("CatchUp",)}, id="liveness"
+        ),
+        pytest.param(SMALL | {"rounds": 1}, (), {"properties": ("Recovery",)}, id="undecided"),
     ],
-    ids=["duplicates", "exact", "undecided"],
 )
-def test_a_trace_is_that_of_the_unreduced_search(bounds, variant, options):
-    reduced, unreduced = (run(SMALL | bounds, variant, **options) for run in (check_reduced, check_unreduced))
+def test_an_unconfirmed_trace_is_replaced_by_that_of_the_unreduced_search(bounds, variant, options):
+    query, reduced, unreduced = search_both_ways(bounds, variant, options)
+    assert reductions.is_reducible(query.varied_scope)
     assert reduced.trace.steps == unreduced.trace.steps
     assert (reduced.distinct_states, reduced.reductions) == (unreduced.distinct_states, ())
+
+
+def test_a_violation_that_is_not_shown_needs_an_unreduced_run_too(monkeypatch):
+    build, names = reductions.Reduction.build_model, ("SameZxid", "EpochFiles")
+
+    def build_with_extra_violation(reduction):
+        model = build(reduction)
+        model.properties["EpochFiles"] = replace(model.properties["SameZxid"], name="EpochFiles")
+        return model
+
+    monkeypatch.setattr(reductions.Reduction, "build_model", build_with_extra_violation)
+    alone = check(WITH_DUPLICATES.build_model(), SMALL, Options(names, cache=False), variant="value-mangled")
+    assert (alone.counterexample.property, alone.properties["EpochFiles"].verdict) == ("SameZxid", "violated")
+    _, reduced, unreduced = search_both_ways(SMALL, "value-mangled", {"properties": names})
+    assert describe_traces(reduced) == describe_traces(unreduced)
+
+
+def test_a_trace_needs_only_the_states_of_the_reduced_search():
+    options = {"properties": ("P2",), "limits": Limits(states=800)}
+    _, reduced, unreduced = search_both_ways(SMALL, "ZOOKEEPER-2845", options)
+    assert (reduced.verdict, unreduced.verdict) == ("violated", "incomplete")
 
 
 @pytest.mark.parametrize("reduction", reductions.ALL, ids=["exact", "duplicates"])
@@ -173,10 +257,10 @@ def test_a_violation_that_needs_a_duplicate_becomes_an_assumption(monkeypatch):
 
 def test_a_limit_that_stops_the_unreduced_search_keeps_the_finding():
     result = check_reduced(
-        {}, "acknowledged-before-logged", properties=("P1s",), limits=Limits(states=200_000)
+        SMALL | {"start": "cold"}, "value-mangled", properties=("SameZxid",), limits=Limits(states=720)
     )
     assert (result.verdict, result.counterexample) == ("incomplete", None)
-    assert result.remarks[-1].startswith("P1s is violated in the reduced model")
+    assert result.remarks[-1].startswith("SameZxid is violated in the reduced model")
 
 
 @pytest.mark.parametrize("liveness", [True, False])
@@ -196,7 +280,18 @@ def test_a_resumed_reduced_search_reports_an_unreduced_counterexample(tmp_path):
     path, variant = tmp_path / "search", "value-mangled"
     check_reduced(SMALL, variant, limits=Limits(depth=2), checkpoint=path)
     resumed = check_reduced(SMALL, variant, resume=path)
-    assert resumed.counterexample.steps == check_unreduced(SMALL, variant).counterexample.steps
+    query, whole, unreduced = search_both_ways(SMALL, variant, {})
+    assert resumed.trace.steps == whole.trace.steps
+    assert describe_traces(resumed) == describe_traces(unreduced)
+    assert replay_trace(failover.model, query.varied_scope, whole.trace).result.trace == whole.trace
+
+
+def test_a_goal_is_not_reached_by_duplicates_if_a_resumed_search_has_no_witness(tmp_path):
+    path, goal = tmp_path / "search", "TwoEpochsEstablished"
+    check_reduced(SMALL, **witness(goal), limits=Limits(depth=3), checkpoint=path)
+    assert check_reduced(SMALL, **witness(goal), resume=path).reductions == WITH_DUPLICATES.names
+    resumed = check_reduced(SMALL, properties=(goal,), resume=path)
+    assert (resumed.verdict, resumed.reductions) == ("holds", ())
 
 
 def test_an_unreduced_checkpoint_resumes_without_reductions_and_says_so(tmp_path):
