@@ -325,6 +325,7 @@ typedef struct Worker {
     Branches *choice_branches;  /* by transition cursor; set only for the cursors that are at a choice */
     EvalCacheEntry *eval_cache; /* 2^eval_cache_bits entries */
     u32 eval_cache_bits;
+    struct OptionSpan *choice_cache; /* see search/choices.c; allocated on first use */
     PendingOp *pending_ops;
     atomic_uint unit_next; /* this worker's range of work units, from which idle workers steal */
     u32 unit_end;

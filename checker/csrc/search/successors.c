@@ -46,21 +46,6 @@ bool build_successor(Worker *worker, const Leaf *leaf) {
     return true;
 }
 
-/* Appends to Worker.leaves each leaf that the current state reaches from `ref`, following every option of a choice.
- * Returns false if it meets an unknown edge. */
-static bool append_leaves(Worker *worker, TreeRef ref) {
-    Core *core = worker->core;
-    ref = descend(worker, ref);
-    if (ref & REF_CHOICE) {
-        const Node *node = &core->nodes[ref & REF_INDEX];
-        bool complete = true;
-        for (u32 i = 0; i < node->slot; i++) complete &= append_leaves(worker, node_follow(node, i));
-        return complete;
-    }
-    if (ref & REF_LEAF) *(Leaf *)buffer_push(core, &worker->leaves, sizeof(Leaf)) = core->leaves[ref & REF_INDEX];
-    return ref != REF_UNKNOWN;
-}
-
 /* Returns the branches that the current state reaches from `ref`. Those collected earlier stay valid. */
 static Branches collect_branches(Worker *worker, TreeRef ref) {
     size_t first = worker->leaves.count;

@@ -45,7 +45,7 @@ void worker_close(Core *core, Worker *worker) {
     core_free(core, worker->misses.items, worker->misses.capacity);
     for (u32 r = 0; worker->outboxes && r < core->rank_count; r++)
         core_free(core, worker->outboxes[r].items, worker->outboxes[r].capacity);
-    free(worker->outboxes), free(worker->queued_states), free(worker->choice_branches);
+    free(worker->outboxes), free(worker->queued_states), free(worker->choice_branches), free(worker->choice_cache);
     *worker = (Worker){0};
 }
 

@@ -1,6 +1,7 @@
 /* Internal interfaces of the search. A batch of states passes through these stages:
  *   frontier.c      unpacks the states
  *   tree_eval.c     evaluates their decision trees
+ *   choices.c       follows the options of their choices
  *   successors.c    builds the successors
  *   deduplicate.c   inserts the successors into the visited set
  *   predicates.c    checks properties in the new ones
@@ -49,6 +50,9 @@ void eval_cache_resize(Worker *worker);
 u32 evaluate_trees(Worker *worker, u32 *const *states, u32 count, bool for_predicates);
 void evaluate_predicate_batch(Worker *worker, u32 predicate, u32 *const *states, u32 count, TreeRef *results);
 void record_miss(Worker *worker, u32 kind, u32 instance, const u32 *rows);
+
+/* choices.c */
+bool append_leaves(Worker *worker, TreeRef ref);
 
 /* successors.c */
 void generate_successors(Worker *worker);
