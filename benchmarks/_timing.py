@@ -22,15 +22,16 @@ class TimedCheck(NamedTuple):
     wall_seconds: float
 
 
-def _read_child_cpu_seconds() -> float:
+def read_child_cpu_seconds() -> float:
+    """Return the CPU time of all child processes that have ended."""
     return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
 
 def time_command(arguments: list[str]) -> float:
     """Run another program, discard its output, and return its CPU seconds."""
-    cpu_before = _read_child_cpu_seconds()
+    cpu_before = read_child_cpu_seconds()
     subprocess.run(arguments, capture_output=True, check=True)
-    return _read_child_cpu_seconds() - cpu_before
+    return read_child_cpu_seconds() - cpu_before
 
 
 def time_check(
@@ -39,9 +40,9 @@ def time_check(
     """Run a check, with ``cache`` as its cache directory if given. Exit unless the check reaches a verdict."""
     line = f"{command} {verb} {arguments} --quiet --json -"
     environment = os.environ | ({"XDG_CACHE_HOME": cache} if cache else {})
-    started, cpu_before = time.monotonic(), _read_child_cpu_seconds()
+    started, cpu_before = time.monotonic(), read_child_cpu_seconds()
     process = subprocess.run(shlex.split(line), stdout=subprocess.PIPE, env=environment, check=False)
-    cpu, wall = _read_child_cpu_seconds() - cpu_before, time.monotonic() - started
+    cpu, wall = read_child_cpu_seconds() - cpu_before, time.monotonic() - started
     if (
         process.returncode == 2
         or not process.stdout

@@ -2,9 +2,10 @@
 
     python benchmarks/against_stateright_and_spin.py --stateright DIR --spin PROGRAM [NAME ...]
 
-`DIR` holds release builds of Stateright's examples `2pc` and `paxos`. A tool whose option is missing is left out.
-All tools must pass with the same number of states. zabcheck starts with an empty cache, and the times of the others
-exclude compilation. Stateright's examples use every available core, and only Linux can restrict them to one.
+`DIR` holds Stateright's source, in which cargo builds the examples `2pc` and `paxos`. A tool whose option is missing is
+left out. All tools must pass with the same number of states. zabcheck starts with an empty cache. The others compile
+the model before each search, which counts only toward the time from an edit to the answer. Stateright's examples use
+every available core, and only Linux can restrict them to one.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from statistics import median
 from typing import TYPE_CHECKING, NamedTuple
 
 from _promela import write_two_phase_commit
-from _timing import time_check
+from _timing import read_child_cpu_seconds, time_check
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -50,6 +51,7 @@ class Run(NamedTuple):
     states: int
     cpu_seconds: float
     peak_bytes: int
+    compile_seconds: float = 0.0  # CPU time to compile the model, but not the libraries that it uses
 
 
 def make_commit_case(rms: int) -> Case:
@@ -82,25 +84,42 @@ def run_zabcheck(question: str) -> Run:
     return Run(result["distinct_states"], seconds, result["peak_memory_bytes"])
 
 
-def run_program(command: list[str], passed: str, folder: Path) -> Run:
-    """Measure a program whose output must match ``passed``. The peak memory is at least that of this script."""
+def run_program(command: list[str], passed: str, folder: Path, compile_model: Callable[[], float]) -> Run:
+    """Compile and measure a program whose output must match ``passed``. The peak memory is at least this script's."""
+    compile_seconds = compile_model()
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
         output = process.stdout.read() if process.stdout else ""
         _, status, usage = os.wait4(process.pid, 0)
     found = re.search(passed, output)
     if status or not found:
         sys.exit(f"{shlex.join(command)} did not pass:\n{output}")
-    return Run(int(found[1]), usage.ru_utime + usage.ru_stime, usage.ru_maxrss * MAXRSS_UNIT)
+    return Run(int(found[1]), usage.ru_utime + usage.ru_stime, usage.ru_maxrss * MAXRSS_UNIT, compile_seconds)
 
 
-def compile_promela(spin: str, promela: str, folder: Path) -> str:
-    """Return the path of a verifier that checks safety without partial-order reduction."""
+def run_compiler(command: list[str], folder: Path) -> float:
+    """Return the CPU seconds of a command that must succeed."""
+    before = read_child_cpu_seconds()
+    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"{shlex.join(command)} failed:\n{done.stdout}{done.stderr}")
+    return read_child_cpu_seconds() - before
+
+
+def compile_promela(spin: str, promela: str, folder: Path) -> float:
+    """Build the verifier `pan`, which checks safety without partial-order reduction. Return the CPU seconds."""
     (folder / "model.pml").write_text(promela, encoding="utf-8")
-    for command in ([spin, "-a", "model.pml"], ["cc", "-O2", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]):
-        done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
-        if done.returncode:
-            sys.exit(f"{shlex.join(command)} failed:\n{done.stdout}{done.stderr}")
-    return str(folder / "pan")
+    commands = [spin, "-a", "model.pml"], ["cc", "-O2", "-DSAFETY", "-DNOREDUCE", "-o", "pan", "pan.c"]
+    return sum(run_compiler(command, folder) for command in commands)
+
+
+def compile_example(stateright: Path, example: str) -> float:
+    """Build one of Stateright's examples as after an edit of its source. Return the CPU seconds."""
+    source = stateright / "examples" / f"{example}.rs"
+    if not source.is_file():
+        sys.exit(f"{source} does not exist; see --help for what --stateright expects")
+    source.touch()
+    command = [find_program("cargo"), "build", "--release", "--target-dir", "target", "--example", example]
+    return run_compiler(command, stateright)
 
 
 def find_program(name: str) -> str:
@@ -118,16 +137,18 @@ def prepare_tools(
     if stateright:
         for order, line in case.examples.items():
             example, *arguments = line.split()
-            command = [find_program(str(stateright.absolute() / example)), *arguments]
-            tools[f"Stateright, {order}"] = partial(run_program, command, STATERIGHT_RESULT, folder)
+            command = [str(stateright.absolute() / "target/release/examples" / example), *arguments]
+            build = partial(compile_example, stateright, example)
+            build()  # the first build may include the libraries
+            tools[f"Stateright, {order}"] = partial(run_program, command, STATERIGHT_RESULT, folder, build)
     if spin and case.promela:
-        verifier = compile_promela(find_program(spin), case.promela, folder)
-        tools["SPIN"] = partial(run_program, [verifier], SPIN_RESULT, folder)
+        build = partial(compile_promela, find_program(spin), case.promela, folder)
+        tools["SPIN"] = partial(run_program, [str(folder / "pan")], SPIN_RESULT, folder, build)
     return tools
 
 
 def compare(name: str, tools: Mapping[str, Callable[[], Run]], rounds: int) -> str:
-    """Return each tool's median time and memory, and the median and range of its time divided by zabcheck's."""
+    """Return each tool's medians, and the median and range of its search time divided by zabcheck's."""
     runs: dict[str, list[Run]] = {label: [] for label in tools}
     for _ in range(rounds):
         for label, measure in tools.items():
@@ -141,6 +162,9 @@ def compare(name: str, tools: Mapping[str, Callable[[], Run]], rounds: int) -> s
         if label != "zabcheck":
             ratios = [a.cpu_seconds / b.cpu_seconds for a, b in zip(its_runs, runs["zabcheck"], strict=True)]
             lines[-1] += f", ratio {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+            lines[-1] += (
+                f"; {median(r.compile_seconds + r.cpu_seconds for r in its_runs):.2f} s after an edit"
+            )
     return "\n".join(lines)
 
 
@@ -150,7 +174,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("names", nargs="*", default=list(CASES), help=f"of {', '.join(CASES)}")
-    parser.add_argument("--stateright", type=Path, metavar="DIR", help="the folder of `2pc` and `paxos`")
+    parser.add_argument("--stateright", type=Path, metavar="DIR", help="the folder of Stateright's source")
     parser.add_argument("--spin", metavar="PROGRAM", help="the path or name of `spin`")
     parser.add_argument("--runs", type=int, default=3)
     parsed = parser.parse_args()

@@ -25,6 +25,9 @@ NODES = f"{MODELS}/node_invariants.py --workers 1 --property"
 MESSAGES = f"{MODELS}/message_invariants.py --workers 1 --property"
 FIVE_SERVERS = "zab --servers 5 --no-liveness --workers 1"
 UNTRIGGERED = f"{MODELS}/untriggered.py"
+NO_TRUNC = "failover --bug no-trunc --property UncommittedDiscarded --workers 1"
+PAXOS = f"{shlex.quote(str(Path(__file__).with_name('user_models')))}/actor_paxos.py --clients 3 --workers 1"
+COMMIT = "two-phase-commit --rms 8 --workers 1"
 ZAB = "zab --servers 3 --timeouts 2 --transactions 2 --epochs 2 --restarts 1 --ghosts 0 --no-liveness --workers 1"
 # By name: the arguments of the measured check, and those of its reference.
 PAIRS = {
@@ -39,6 +42,9 @@ PAIRS = {
     "baseline": (ZAB, ZAB),
     "baseline-warm": (ZAB, ZAB),
     "baseline-failover": ("failover --workers 1", "failover --workers 1"),
+    "baseline-counterexample": (NO_TRUNC, NO_TRUNC),
+    "baseline-paxos": (PAXOS, PAXOS),
+    "baseline-commit": (COMMIT, COMMIT),
     "baseline-suite": ("--workers 1", "failover --workers 1"),
     "baseline-suite-wall": ("", ""),
 }
@@ -53,20 +59,23 @@ class Run(NamedTuple):
     wall_seconds: float
     peak_bytes: int
     states: int
+    steps: int  # of the counterexample; 0 for a pass
 
 
 def measure(command: str, arguments: str) -> Run:
-    """Run one check, which must hold."""
+    """Run one check, which must hold unless it has a bug."""
     result, cpu, wall = time_check(arguments, command)
-    if result["verdict"] != "holds":
+    if result["verdict"] != ("violated" if "--bug" in arguments else "holds"):
         sys.exit(f"{command} check {arguments}: {result['verdict']}")
-    return Run(cpu, wall, result["peak_memory_bytes"], result["distinct_states"])
+    steps = len(result["counterexample"]["steps"]) if result.get("counterexample") else 0
+    return Run(cpu, wall, result["peak_memory_bytes"], result["distinct_states"], steps)
 
 
 def summarize(runs: list[Run]) -> str:
     """Format the medians of repeated runs."""
-    cpu, wall, peak, states = map(median, zip(*runs, strict=True))
-    return f"{states:,.0f} states, {cpu:.1f} s CPU, {wall:.1f} s wall, {peak / 2**20:,.0f} MiB"
+    cpu, wall, peak, states, steps = map(median, zip(*runs, strict=True))
+    trace = f", a trace of {steps:.0f} steps" if steps else ""
+    return f"{states:,.0f} states{trace}, {cpu:.1f} s CPU, {wall:.1f} s wall, {peak / 2**20:,.0f} MiB"
 
 
 def compare_start_up(baseline: str, runs: int) -> str:
