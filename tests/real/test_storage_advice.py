@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 from kazoo.client import KazooClient
 
-from tests.real.ensemble import Ensemble, is_installed
+from tests.real.ensemble import Ensemble
+from tests.real.jars import is_installed
 from zabcheck.formats.config.audit import describe_storage_risks
 from zabcheck.formats.config.zoo_cfg import read_ensemble
 
