@@ -53,14 +53,13 @@ NOT_RUN = {  # with the reason
 FILES = {  # the input files that a page shows, identified by their first characters
     "docs/tutorial.md": {"zabcheck.toml": "# zabcheck.toml"},
     "docs/guides/model-checking.md": {"on_disk.py": "# on_disk.py"},
-    "docs/guides/your-release.md": {"zoo.cfg": "tickTime="},
+    "docs/guides/your-release.md": {"zoo.cfg": "dataDir=", "new.cfg": "server.2="},
     "docs/guides/ci.md": {"failing.toml": "# failing.toml"},
     "docs/guides/validating-your-service.md": {"history.edn": "; history.edn"},
     "docs/guides/kazoo.md": {
         "my_lock.py": "from zabcheck.testing import exclusive",
         "first.py": "from zabcheck.model.recipes.requests import",
     },
-    "docs/guides/reconfiguration.md": {"old.cfg": "server.1=", "new.cfg": "server.2="},
 }
 
 

@@ -1,4 +1,4 @@
-"""The reconfiguration guide's command gives the verdict that the guide states for each kind of change."""
+"""The guide's model check of a membership change gives the stated verdict for each kind of change."""
 
 import json
 
@@ -15,7 +15,7 @@ from zabcheck.model.configuration import CHANGE_KINDS
 @needs_core
 @pytest.mark.parametrize("change", CHANGE_KINDS)
 def test_the_guides_command_gives_the_stated_verdict(change, capsys):
-    commands = list_commands(PAGES["docs/guides/reconfiguration.md"])
+    commands = list_commands(PAGES["docs/guides/your-release.md"])
     (command,) = (command for command, _ in commands if command.endswith("--change remove"))
     assert main([*command.split()[1:-1], change, "--json", "-"]) == 0
     result = json.loads(capsys.readouterr().out)

@@ -36,7 +36,10 @@ class Exposure(NamedTuple):
     is_replayed: bool
     """Whether a counterexample of this bug was replayed on the model of the ensemble."""
     exclusion: str
-    """Why the configuration rules the bug out; empty if it does not."""
+    """Why the configuration rules the bug out; empty if it does not.
+
+    The bug then needs a second server, reconfiguration, observers, ``observerMasterPort`` or ``restore``.
+    """
 
     @property
     def status(self) -> Literal["replayed", "excluded", "may apply"]:

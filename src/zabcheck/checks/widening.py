@@ -1,4 +1,10 @@
-"""Replays the known bugs of a release on the ensemble of a ``zoo.cfg``, without a search."""
+"""Replays the known bugs of a release on the ensemble of a ``zoo.cfg``, without a search.
+
+Only the bugs in `SCHEDULES` are replayed, for three to nine voters and at most three observers. With weights or groups,
+a schedule may not fit the quorums. Larger ensembles can need more faults: a committed write is lost only if the
+followers that still have it miss the next election. With an even number of voters, two majorities share at least two
+servers, and both must lose the write, so ``trunc-of-committed`` needs two servers to reconnect.
+"""
 
 from __future__ import annotations
 
