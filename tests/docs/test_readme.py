@@ -1,4 +1,4 @@
-"""The README's excerpts and figures, the list of dependencies, the links and the pictures are up to date."""
+"""The README's figures, the list of dependencies, the links and the pictures are up to date."""
 
 from __future__ import annotations
 
@@ -24,27 +24,23 @@ def test_the_readme_is_short() -> None:
     assert len(README.split()) <= 900
 
 
-def test_the_transition_is_an_excerpt_of_the_model() -> None:
-    (code,) = re.findall(r"```python\n(.*?)```", README, re.DOTALL)
-    source = (ROOT / "model/zookeeper/transitions/faults.py").read_text(encoding="utf-8")
-    pattern = "(?:    .*\n)+".join(map(re.escape, code.split("    ...\n")))
-    assert re.search(pattern, source)
-
-
 def test_the_figures_are_those_of_the_benchmark_and_the_suite() -> None:
     page = (ROOT / "docs/speed.md").read_text(encoding="utf-8")
     section = page.partition("## Comparison with TLC")[2].partition("\n## ")[0]
     ratios = sorted(map(float, re.findall(r" s \| [\d.]+ s \| ([\d.]+)", section)))
     assert f"{ratios[0]:g} to {ratios[-1]:g} times as fast" in README
-    assert f"{len(suite.SCOPES)} small configurations" in README
+    assert f"{len(suite.SCOPES)} small searches" in README
 
 
-def test_each_finding_names_the_releases_of_the_catalog() -> None:
-    bugs = ("replay-unlinks-znode", "overwritten-snapshot", "reconfig-forgotten", "trunc-of-committed")
-    releases: set[str] = set()
-    for name, cell in zip(bugs, re.findall(r"^\| \[.* \| (.*) \|$", README, re.MULTILINE), strict=True):
-        releases = {*re.findall(r"\d\.\d\.\d+", cell), *(releases if "The same" in cell else ())}
-        assert releases == set(find_bug(name).reproduced_on)
+def test_the_conformance_figure_is_that_of_the_accuracy_page() -> None:
+    page = (ROOT / "docs/accuracy.md").read_text(encoding="utf-8")
+    (figure,) = re.findall(r"confirm \d+ of the \d+ branches", README)
+    assert figure in page
+
+
+def test_the_finding_names_the_releases_of_the_catalog() -> None:
+    releases = sorted(find_bug("trunc-of-committed").reproduced_on)
+    assert f"unmodified servers from {releases[0]} to {releases[-1]}" in README
 
 
 def test_every_dependency_has_its_reason() -> None:
