@@ -87,6 +87,13 @@ def run_row(command, folder, *arguments):
     return process.stdout
 
 
+def test_the_guides_example_edits_a_line_of_the_handler():
+    guide = (ROOT / "docs/guides/model-checking.md").read_text(encoding="utf-8")
+    (removed,) = re.findall(r"```diff\n-(.*)", guide)
+    (handler,) = (node for module, node in FUNCTIONS if (module, node.name) == ("commit.py", "process_ack"))
+    assert removed in ast.unparse(handler).splitlines()
+
+
 def test_table_names_each_module_once_and_only_existing_functions():
     assert len(list_rows((CHECK, TESTS))) == len(TABLE.splitlines())
     assert sorted(name for name in NAMES if name.endswith(".py")) == [path.name for path in MODULES]

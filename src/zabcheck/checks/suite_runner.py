@@ -1,4 +1,9 @@
-"""Runs the standard suite. The result is that of running its scopes and walks one by one, in a fixed order."""
+"""Runs the standard suite. The result is that of running its scopes and walks one by one, in a fixed order.
+
+The number of workers therefore does not change which violation is reported. The suite continues after an undecided
+search, but if the servers can never start serving, it skips the searches that begin with a serving ensemble. Unless a
+later search or walk finds a violation, the result is inconclusive, and shows a run of the first undecided search.
+"""
 
 from __future__ import annotations
 
