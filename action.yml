@@ -12,7 +12,7 @@ inputs:
     description: Additional options for `zabcheck gate`, such as `--jobs 2 --max-memory 4G`
     default: ""
   version:
-    description: A release number or Git ref of this action's repository to install, instead of the action's own revision
+    description: A release number or Git ref of this action's repository to install, instead of the action's own revision. It needs read access to the repository, and does not work for a local action
     default: ""
   requirements:
     description: Requirements files to install for the checked code, one per line

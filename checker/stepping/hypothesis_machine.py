@@ -38,7 +38,8 @@ def state_machine(
 
     pytest and unittest collect ``state_machine(model).TestCase``. Its rule ``take`` draws an enabled transition
     instance and its choices. The safety properties are checked after each step; a single run cannot decide goals or
-    liveness, so naming one gives a warning.
+    liveness, so naming one gives a warning. So does checking no property, or an assertion that fails in a step that a
+    later guard disables.
 
     Args:
         model: the model to run.

@@ -72,7 +72,10 @@ def build_parser() -> CommandParser:
     )
     add_option(parser, "--init", help_text)
     add_option(parser, "--list", "validate FILE and print its checks as commands without running them")
-    add_option(parser, "--schema", "print the JSON Schema of the gate file")
+    help_text = (
+        "print the JSON Schema of the gate file; for completion in Taplo, start the file with `#:schema PATH`"
+    )
+    add_option(parser, "--schema", help_text)
     help_text = "total number of workers, shared by all running checks (default: one per CPU)"
     add_option(parser, "--jobs N", help_text, type=IntegerParser(1, MAX_WORKERS), default=count_usable_cpus())
     help_text = (

@@ -94,7 +94,13 @@ class Expectation:
         return ()
 
     def evaluate(self, result: dict[str, Any]) -> tuple[Status, str]:
-        """Compare with the command's JSON report, and return the status with a short description of the result."""
+        """Compare with the command's JSON report, and return the status with a short description of the result.
+
+        With `fails_on_vacuous`, a check fails if it has an important vacuous property or checks none. It is undecided
+        if its options disable only some of the selected properties, or if its walks never reach a selected goal or a
+        liveness goal that one of them waited for. Without the setting, these cases are caveats. Walks that stop
+        early, take no step or check no property never pass.
+        """
         if self.command == "bugs":
             return self._evaluate_bug(result)
         if self.command == "simulate" and result["has_finished_walks"]:

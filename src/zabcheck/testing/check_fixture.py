@@ -147,7 +147,8 @@ class ModelAssertions:
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
         """Return the schedule that takes ``steps``, such as ``deliver(s1, s2)``, from an initial state.
 
-        A step without a suffix such as ``#1`` stands for all of its outcomes.
+        A step without a suffix such as ``#1`` stands for all of its outcomes. If a suffix selects a disabled outcome
+        and another is enabled, the step counts as disabled, and the test gets a warning.
         With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
         """
         try:

@@ -1,4 +1,8 @@
-"""Tracks what a test does with a check, so that it cannot pass by forgetting to run one."""
+"""Tracks what a test does with a check, so that it cannot pass by forgetting to run one.
+
+Instead of running a check, a test may expect an error from the fixture, or only read the description, such as
+``.model``. Of the checks that fixtures build before the test starts, at least one must run.
+"""
 
 from __future__ import annotations
 

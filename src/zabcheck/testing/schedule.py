@@ -35,7 +35,9 @@ class _SearchAssertions(Protocol):
 class Schedule:
     """The runs of a model that take the named steps, replayed up to the first step that is disabled in all of them.
 
-    There are several runs if a step has several outcomes, and its name selects none.
+    There are several runs if a step has several outcomes, and its name selects none. The steps violate a property
+    if any run does. The property is checked even if it is off by default, with any options that it needs and that the
+    test did not set.
     """
 
     def __init__(
