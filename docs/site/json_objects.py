@@ -119,7 +119,7 @@ SECTIONS = {
             keys.CHECK_RESULT,
             "The command [adds some keys](json.md#check-and-simulate). Other pages explain "
             "[caveats](results.md#caveats), [vacuous passes](results.md#vacuous-passes), the warning on "
-            "[copying](results.md#models-that-rely-on-copying) and the [cross-check](modeling.md#the-cross-check). "
+            "[copying](modeling.md#shared-objects) and the [cross-check](modeling.md#the-cross-check). "
             "`not_covered` repeats the warning that a release fails in other bounds.",
         ),
         Table(

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.compatibility import surface
+from zabcheck.cli import overwrite
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.main import main
 from zabcheck.cli.paths import FILE_OUTPUTS, FOLDER_OUTPUTS
@@ -158,5 +159,5 @@ def test_every_verdict_is_listed_with_its_exit_code() -> None:
 
 
 def test_every_output_option_has_an_overwrite_rule() -> None:
-    table = re.findall(r"^\| (.*?) \|", read_section("Existing files", RESULTS_PAGE), re.MULTILINE)
+    table = re.findall(r"^(--.*?)  ", overwrite.__doc__, re.MULTILINE)
     assert set(re.findall(r"--[a-z-]+", " ".join(table))) == {*FILE_OUTPUTS, *FOLDER_OUTPUTS} - {"-o"}

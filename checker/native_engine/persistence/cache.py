@@ -2,6 +2,9 @@
 
 Every key covers the content of the zabcheck package, the Python build and the environment variables that affect
 them. Runs of users' code are never cached, because their dependencies cannot be enumerated.
+
+The key of a table also covers the model's loaded code and constants, the bounds, the properties and the hash seed. That
+of a search adds the limits on depth and states. A search is deleted when it finishes or reaches a limit.
 """
 
 from __future__ import annotations

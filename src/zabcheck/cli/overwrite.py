@@ -1,6 +1,21 @@
 """Refuse a command line whose outputs would destroy an input or another of the user's files.
 
 The check runs before every command, and before earlier reports are removed, so a refusal leaves all files unchanged.
+
+======================================================  ======================================================
+Option                                                  May replace
+======================================================  ======================================================
+--json, --junit, --sarif, --markdown, --html, --charts  a report
+--export, --record                                      a report, or a trace written by either option
+--output                                                a report, a graph, or the output of ``trace``
+--write-test                                            a report, or a test without added functions or classes
+--checkpoint                                            a checkpoint
+--evidence                                              an evidence directory that contains no other data
+--data of ``replay``, --smtlib                          an empty directory
+--data of ``run``                                       the configuration of an ensemble that ``run`` created
+======================================================  ======================================================
+
+A pipe or a device is always written. `classify_file` decides which empty and placeholder files may be replaced.
 """
 
 from __future__ import annotations
