@@ -17,6 +17,8 @@ class _UnsetLength(int):
 class Simulation:
     """The parameters of random walks. A walk depends only on the seed, the length and its own number.
 
+    The store, symmetry, checkpoints and the limits on depth and states have no effect on walks, and cause a warning.
+
     Attributes:
         seed: the random seed.
         walks: the number of walks.

@@ -1,6 +1,13 @@
 """Remote calls between MPI ranks: rank 0 runs the command, and the other ranks execute its calls on their shards.
 
 Only rank 0 loads the model. Each call costs one broadcast and one gather; table updates are sent with the next call.
+
+More ranks therefore do not reduce the time in Python. The memory available to rank 0 limits each rank, and the states
+in transit can exceed ``--max-states``. Each rank tests its write access to a checkpoint before the search.
+
+Open MPI gives the ranks a terminal even if its output is redirected; ``TERM=dumb`` turns the colors off. A search
+continues if a lost link returns, and Open MPI's default keepalive detects a dead one after about eight minutes. The
+speed across a real network has not been measured; ``benchmarks/two_ranks.py`` times two local ranks.
 """
 
 from __future__ import annotations

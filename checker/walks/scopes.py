@@ -1,4 +1,8 @@
-"""The scope of each walk: the caller's, with the other options drawn by the model's `Model.varies` function."""
+"""The scope of each walk: the caller's, with the other options drawn by the model's `Model.varies` function.
+
+An option is not drawn if the caller sets it, or if a variant or a property needs a certain value. None is drawn for a
+model from `Model.make_preset`, or if the caller passes a scope object.
+"""
 
 from __future__ import annotations
 

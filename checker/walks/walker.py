@@ -1,4 +1,9 @@
-"""One random walk in one scope: a storm with faults, and then a fair phase in which every liveness goal is required."""
+"""One random walk in one scope: a storm with faults, and then a fair phase in which every liveness goal is required.
+
+Safety is checked after every step. Most fair phases start with as many faults as the model must tolerate, such as
+crashes until only a quorum is left. After reaching its goals, the walk restarts servers and heals partitions, and must
+reach them again. Most storms leave one request for the fair phase, to test that the system still serves requests.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,20 @@
-"""Saves a native search, and decides whether a saved search can be resumed."""
+"""Saves a native search, and decides whether a saved search can be resumed.
+
+Before a search resumes, the model's transitions and properties are called again, and must give the stored results. This
+is skipped for a built-in model if the same installation wrote the checkpoint, unless ``--no-cache`` is given.
+
+Comments, function names, file locations, liveness properties, the number of workers and Python's patch release may
+change. The search restarts after a change of:
+
+- the behavior on the explored states, whether through code, a data file or an environment variable;
+- state fields, value classes, enum members, other properties, ``Model(version=...)`` or the name of the model's file;
+- Python's minor version, for recipes and kazoo code, and also file names and line numbers, for kazoo code;
+- ``PYTHONHASHSEED``, if dictionary keys or ``choose`` options come from an unsorted set.
+
+A checkpoint of another query is an error, as is one that is damaged or has a newer format. Nothing is saved before the
+initial states are evaluated, while a checkpoint loads, or after states were dropped at the memory limit. The result
+then has the note ``CHECKPOINT_NOT_WRITTEN``, or ``CHECKPOINT_NOT_LOADED`` if it was loading the file to be written.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
 """The model's side of ``check failover --compose``: its valid scopes, its two parts, and its assumptions.
 
-The election part (`presets.voter`) shows that the vote-by-vote election chooses only eligible servers. The Zab part
-checks ``failover`` with ``--election abstract``, which chooses every eligible server. Each vote-by-vote run
-then has a counterpart with the same logs, epochs and commits, so safety properties carry over. Liveness does not.
+The election part (`presets.voter`) shows that the vote-by-vote election chooses only eligible servers, and changes no
+epoch, disk or tree. The Zab part checks ``failover`` with ``--election abstract``, which chooses every eligible server.
+Each vote-by-vote run then has a counterpart with the same logs, epochs and commits, so safety properties carry over.
+Liveness does not.
 """
 
 from __future__ import annotations

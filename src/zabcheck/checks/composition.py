@@ -3,8 +3,9 @@
 `zabcheck.model.zookeeper.presets.composition` defines the parts. The election part runs first. The combined result is
 that of the last part that ran, with a summary of both.
 
-The Zab part is first searched in its symmetric form, in which any server may lead. That form decides a query only if
-it has no trace to show. Otherwise the search is repeated with eligible leaders.
+The Zab part is first searched in its symmetric form, in which any server may lead, so that ids break no ties. That
+form decides a query only if it has no trace to show. Otherwise, or if the options rule out symmetry, the search uses
+eligible leaders.
 """
 
 from __future__ import annotations
