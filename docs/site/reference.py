@@ -98,12 +98,12 @@ def generate_options() -> Iterator[str]:
         yield format_table(columns, _list_options(model))
 
     yield "## `failover` and `fle`"
-    yield "These presets take the options of `zookeeper`, with other defaults:"
+    yield "These models take the options of `zookeeper`, with other defaults:"
     base = _list_options("zookeeper")
     base_names = {row[0] for row in base}
     changed = {preset: [row for row in _list_options(preset) if row not in base] for preset in PRESETS}
     yield format_table(
-        ("Preset", "Defaults"),
+        ("Model", "Defaults"),
         (
             (
                 format_code(preset),
