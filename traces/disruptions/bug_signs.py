@@ -1,4 +1,7 @@
-"""Recognizes the signs of catalogued bugs in the errors that servers log."""
+"""Recognizes the signs of catalogued bugs in the errors that servers log.
+
+A sign shows only that the error fits a bug which the server's release may have, and not that this bug was the cause.
+"""
 
 from __future__ import annotations
 

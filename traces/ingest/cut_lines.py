@@ -1,4 +1,8 @@
-"""Finds the lines that the readers of event files and JSON logs skip: a cut last line, and a log's invalid JSON."""
+"""Finds the lines that the readers of event files and JSON logs skip: a cut last line, and a log's invalid JSON.
+
+A line of a JSON log that exceeds `MAX_LINE_BYTES` counts as invalid. A note gives the number of invalid lines, and the
+first of them.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,8 @@ The disk is in the ``dataDir`` and the ``dataLogDir`` of the server's zoo.cfg. A
 server, so a folder is matched by the ``myid`` beside it, or by the end of its path. If none matches, the only folder
 with such files takes its place. That is a doubt if anything suggests that the server reads another folder.
 Folders are compared by their `archive_paths`.
+
+A linked folder within the recording is read under its real name, so the link's name identifies no disk.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Finds the reasons why the data on the disks does not allow a search of start orders, or does not allow a pass."""
+"""Finds the reasons why the data on the disks does not allow a search of start orders, or does not allow a pass.
+
+Despite such a doubt, there is a plan if its steps remove the doubt, as by replacing that disk. A plan does not turn an
+incomplete result into a pass.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 The handlers only compare zxids with each other, and with those at which a history, a snapshot or a log ends. Since each
 of those ends a range, a range behaves like its last transaction, and millions of records become a few.
+
+The HTML report of a restart therefore also draws each range as one transaction.
 """
 
 from __future__ import annotations

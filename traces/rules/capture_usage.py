@@ -1,4 +1,7 @@
-"""Tracks which packet captures could be decoded, so that an unusable one is not mistaken for a clean one."""
+"""Tracks which packet captures could be decoded, so that an unusable one is not mistaken for a clean one.
+
+A capture with only TLS connections gets a note, and does not change the status.
+"""
 
 from __future__ import annotations
 

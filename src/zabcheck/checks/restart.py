@@ -1,4 +1,8 @@
-"""``check restart``: builds the query from a recording, and adds the start orders and the plan to its result."""
+"""``check restart``: builds the query from a recording, and adds the start orders and the plan to its result.
+
+``--keep`` accepts the loss that the choice names, but the verdict remains that of a start without the plan's steps. It
+is violated if such a start can drop what the choice keeps, and incomplete if the disks have different trees.
+"""
 
 from __future__ import annotations
 

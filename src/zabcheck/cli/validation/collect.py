@@ -1,4 +1,7 @@
-"""``zabcheck collect``: gather a recording from every member of an ensemble into one archive."""
+"""``zabcheck collect``: gather a recording from every member of an ensemble into one archive.
+
+The archive holds all znode values, so only the user who created it can read it.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,8 @@
 
 A standalone server contacts no peer, whatever hosts its data names. It saves the tree that it has loaded before it
 serves, and so before any session expires.
+
+A lack of space, heap or time is an error, and never counts as a damaged disk.
 """
 
 from __future__ import annotations
