@@ -3,6 +3,8 @@
 A uniform choice among all steps would use up the bounds on faults before the protocol has made progress, because faults
 have many instances. A storm is therefore a series of *episodes*: the protocol runs for a while, and then one event
 occurs. Each storm favors some kinds of events and omits others.
+
+An event comes in a burst, once the protocol is idle, by chance, or right after a randomly chosen kind of step.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Safety is checked after every step. Most fair phases start with as many faults as the model must tolerate, such as
 crashes until only a quorum is left. After reaching its goals, the walk restarts servers and heals partitions, and must
 reach them again. Most storms leave one request for the fair phase, to test that the system still serves requests.
+
+A walk can miss a goal by bad luck, so a search of up to `MAX_STATES` states must confirm a liveness violation.
 """
 
 from __future__ import annotations

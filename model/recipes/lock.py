@@ -1,4 +1,7 @@
-"""Distributed lock recipe without the herd effect: each client watches only its predecessor."""
+"""Distributed lock recipe without the herd effect: each client watches only its predecessor.
+
+In a trace, ``/lock/c1.1-0`` is the znode of client ``c1``, session 1, with sequence number 0.
+"""
 
 from __future__ import annotations
 

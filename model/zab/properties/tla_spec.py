@@ -1,6 +1,8 @@
 """The properties that ``Zab.tla`` states in a weaker form than the paper.
 
 They give the same results as TLC on that specification. `ordering` has the full forms.
+
+The specification's other invariants keep their names, except that ``ShouldNotBeTriggered`` becomes five assertions.
 """
 
 from __future__ import annotations

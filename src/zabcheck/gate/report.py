@@ -1,4 +1,7 @@
-"""Converts a gate's results to JSON entries, CI test cases, and an evidence directory for the failed checks."""
+"""Converts a gate's results to JSON entries, CI test cases, and an evidence directory for the failed checks.
+
+Two runs with the same results write identical reports, except for the times in JUnit XML.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The ``recording`` fixture: assertions that a recording is healthy, conforms to the model, or violates a property."""
+"""The ``recording`` fixture: assertions that a recording is healthy, conforms to the model, or violates a property.
+
+In a test, ``recording.path`` is the path that matched the marker's pattern.
+"""
 
 from __future__ import annotations
 
