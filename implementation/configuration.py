@@ -4,8 +4,9 @@
 interfaces, whereas this server listens on loopback only.
 
 ``4lw.commands.whitelist`` defaults to ``srvr``. Any positive ``autopurge.purgeInterval`` purges after each snapshot.
-``snapshotSizeFactor`` applies to a learner that is more than 500 transactions behind, and 0 means that the log is
-always used. ``extendedTypesEnabled=true`` limits server ids to 254.
+A learner that is more than 500 transactions behind gets a DIFF only if the log files are within the fraction
+``snapshotSizeFactor`` of the snapshot's size; 0 means always, and -1 never. ``extendedTypesEnabled=true`` limits server
+ids to 254.
 """
 
 from __future__ import annotations

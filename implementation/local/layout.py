@@ -1,4 +1,7 @@
-"""Assigns the directories and ports of a local ensemble, and writes its configuration files."""
+"""Assigns the directories and ports of a local ensemble, and writes its configuration files.
+
+With ``direct=True``, the servers connect to each other without the proxy, so there are no network faults.
+"""
 
 from __future__ import annotations
 

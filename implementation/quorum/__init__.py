@@ -22,11 +22,6 @@ request. A leader or standalone server handles its own clients' ``sync`` like a 
 The remedies of ``fixed`` that add data to ACKEPOCH or UPTODATE work fully only if both the leader and the learner are
 reference servers.
 
-In-process servers cannot replay a reconfiguration, ``--election abstract``, ``--late-acks``, or a variant that corrupts
-transactions. A replay can stop early with ``--history 0``, because a server's last zxid can differ from the model's. It
-can also stop early with the bug ``trunc-after-snap``, because the model may apply the write that TRUNC left behind
-twice, and the servers do not.
-
 May import ``clients``, ``disk``, ``tracing``, ``wire``, ``errors``, ``peer_configuration`` and ``replication`` from
 `zabcheck.implementation`, and `zabcheck.checker`, `zabcheck.formats`, `zabcheck.model` and `zabcheck.traces`.
 """

@@ -5,6 +5,9 @@ server that has only the fields which the premise lets them read. Reading anothe
 for all values of the other fields.
 
 The tests use a few sample votes, and do not cover a losing vote whose receiver has since restarted.
+
+If a handler reads an erased value, a vote-by-vote check repeats its search without reductions. A check with the
+abstract election is inconclusive, and names the function and the field.
 """
 
 from __future__ import annotations

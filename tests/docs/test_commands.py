@@ -1,4 +1,8 @@
-"""Every command in the README and the manual runs in an empty folder, and prints the output shown."""
+"""Every command in the README and the manual runs in an empty folder, and prints the output shown.
+
+If a command writes no file and its output is not shown, CI stops its search at 1,000 states. `make test-all` completes
+it.
+"""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
     .venv/bin/pip install "kazoo[test]==2.11.0" "pyOpenSSL<24.3"
     .venv/bin/python -m tests.implementation.kazoo_suite
 
-docs/accuracy.md says how many tests fail, and why. Arguments are passed to pytest.
+docs/accuracy.md has the score. The tests that fail need TLS and read-only mode. Arguments are passed to pytest.
 """
 
 from __future__ import annotations

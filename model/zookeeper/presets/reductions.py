@@ -5,9 +5,9 @@
 is erased raises an error. `zabcheck.checks.reduction` takes every trace from the unreduced model.
 
 *Duplicate votes* lets a vote be delivered more than once, so that states need not record which were delivered. An extra
-run could hide a failure to recover, so it is off for liveness properties and selected goals. A safety property counts
-as tested even if only the extra runs test it. All reductions are off with observers, reconfigurations, connection
-resets, ``--witness``, ``--symmetry``, or a user's own properties or transitions.
+run could hide a failure to recover, so it is off for liveness properties, and for selected goals other than that of
+``--witness``. A safety property counts as tested even if only the extra runs test it. All reductions are off with
+observers, reconfigurations, connection resets, ``--symmetry``, or a user's own properties or transitions.
 """
 
 from __future__ import annotations

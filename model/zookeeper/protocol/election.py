@@ -2,7 +2,7 @@
 
 A vote is written as its candidate's epoch, last zxid and server id, as in ``(1, 1.123, 3)``. Votes of earlier rounds do
 not count. When a quorum agrees, a server waits 200 ms for a better vote (the *finalize wait*) before it leads or
-follows.
+follows. Without a quorum, it stays LOOKING and serves no client.
 
 The model counts a server's own vote immediately, whereas in Java it arrives shortly afterwards through the loopback
 queue. Everything else follows the Java code, including that replies do not wait for the election thread.

@@ -4,6 +4,16 @@ No jar is patched. A debugger sets breakpoints at the methods where one model st
 suspends only the thread that hits one. Resuming that thread until its next breakpoint executes one model step. A *hit*
 is a thread suspended at a breakpoint. Proxies between the servers cut and reset links.
 
+The debugger makes some decisions for the servers, so no replay confirms them:
+
+- No timeout expires. The debugger breaks a connection, or interrupts a leader that has lost its quorum in the model.
+  ZooKeeper's own test of a leader's quorum never runs, although liveness depends on it.
+- It ends an election's `finalizeWait` when the model does.
+- For a one-step election, it drops stale votes, sets the round, and cuts links so that the model's candidate can win.
+- It sets log batch sizes, and whether a leader's transaction log is small enough to send.
+
+The harness cannot replay a periodic snapshot or a late ACK.
+
 ==================  =======================================================================
 `jdwp`              a minimal Java Debug Wire Protocol client
 `server`            one JVM and its breakpoints

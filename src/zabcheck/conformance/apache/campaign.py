@@ -1,4 +1,8 @@
-"""Replays many model runs on Apache ZooKeeper, and confirms and shrinks the divergences."""
+"""Replays many model runs on Apache ZooKeeper, and confirms and shrinks the divergences.
+
+The score of ``zabcheck conform`` in docs/accuracy.md is that of 20 traces each on 3.6.4 (``--seed 132036400``), 3.8.7
+(``--seed 132038700``) and 3.9.6 (``--seed 132039600``). One trace was drawn again because it entered a known deviation.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Ends a replay by running the servers until they are idle.
 
 A step that changes no compared value agrees at once, even if the server rejected it. The later steps expose that.
+After the last step, the model and the servers therefore deliver all packets and finish all queued work, without a new
+election, and are still compared. A server that then has work left differs from the model.
 """
 
 from __future__ import annotations

@@ -1,4 +1,15 @@
-"""Draws the runs of a campaign: their bounds, as the random walks do, and then their steps."""
+"""Draws the runs of a campaign: their bounds, as the random walks do, and then their steps.
+
+Besides the known deviations, the random traces of ``zabcheck conform`` omit:
+
+- ensembles with one server or more than five, late ACKs, periodic snapshots, and a smaller DIFF window or zxid
+  counter;
+- log writes after the connection to the leader closes, which can throw a `NullPointerException` on 3.8;
+- a reconfig whose quorum needs a follower that has just disconnected;
+- failed log writes before a server starts serving;
+- vote-by-vote elections with observers or membership changes, and resets of idle election connections;
+- membership changes, by default, on a machine without the address 127.0.0.2, such as macOS.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 It compares roles, epochs, transaction logs, newest snapshots, configurations, ``lastProcessedZxid``, the transactions
 in ``committedLog``, and a leader's queued packets and outstanding proposals with their ACKs. With ``--election fine``,
 it also compares the votes.
+
+Packets are not compared field by field, so a wrong field shows only if it changes the compared state.
 """
 
 from __future__ import annotations

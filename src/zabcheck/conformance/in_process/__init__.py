@@ -3,6 +3,11 @@
 The model's transition functions run unchanged, but on servers with real data directories, databases and wire encoding.
 `replay` executes a run on the `ensemble` and compares it with the model after every step.
 
+In-process servers cannot replay a reconfiguration, ``--election abstract``, ``--late-acks``, or a variant that corrupts
+transactions. A replay can stop early with ``--history 0``, because a server's last zxid can differ from the model's. It
+can also stop early with the bug ``trunc-after-snap``, because the model may apply the write that TRUNC left behind
+twice, and the servers do not. Unlike Apache's servers, they can replay a periodic snapshot.
+
 May import ``conformance.result``, ``conformance.startup``, ``checker``, ``model``, ``formats``, ``traces`` and
 ``implementation``.
 """
