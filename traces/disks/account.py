@@ -332,6 +332,18 @@ class DiskReader:
             tail=tail,
         )
 
+    def find_last_skipped_write(self, disk: Disk) -> int:
+        """Return the last transaction in the valid snapshots that a server skips, whatever their names suggest."""
+        # Without a digest, a snapshot must be read. A date in its name reads as a zxid of epoch 0.
+        skipped = (
+            each
+            for each in disk.directory.snapshots
+            if each.event.valid
+            and each.name != disk.snapshot_name
+            and (each.event.digest_zxid is not None or get_epoch(each.event.zxid) == 0 < disk.current_epoch)
+        )
+        return max((self._find_snapshot_end(disk.files, each) for each in skipped), default=0)
+
     def _find_snapshot_end(self, files: Sequence[Source], snapshot: SnapshotSummary) -> int:
         """Return `Disk.snapshot_end`. Without a digest, the znodes show it."""
         if snapshot.event.digest_zxid is not None:

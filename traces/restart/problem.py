@@ -322,6 +322,8 @@ class StoppedEnsemble:
             # The name of a disk's invalid snapshot is weighed by `list_limitations`.
             zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
             zxid = max(zxid, self.unlogged_zxid * (disk.snapshot_end == self.unlogged_zxid))
+            if (skipped := self.reader.find_last_skipped_write(disk)) > disk.snapshot_end:
+                zxid = max(zxid, skipped)
             if zxid <= disk.last_zxid and not (disk.repaired or disk).recovery.reason:
                 continue
             epoch, whole = get_epoch(zxid), (each for each in self.at_stake if each.is_whole)

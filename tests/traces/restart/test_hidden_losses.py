@@ -523,3 +523,15 @@ def test_a_choice_does_not_count_the_writes_that_both_logs_have(tmp_path):
     old.write_snapshot(tmp_path / "s3", replaced[-1])
     (choice,) = (each for each in check(tmp_path).plan.choices if each.source != 3)
     assert (choice.loss.given_up.count, choice.loss.given_up.last_time < new.time) == (2, True)
+
+
+@both
+def test_a_snapshot_whose_name_hides_its_later_writes_is_no_pass(has_digests, tmp_path):
+    written = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/c", "/d")
+    write_parts(tmp_path, leader, *[(written[0], written[:2])] * 3)
+    dated = tmp_path / "s3/version-2/snapshot.20270104"
+    leader.write_snapshot(tmp_path / "s3", written[1]).rename(dated)
+    assert check(tmp_path).verdict == "holds"
+    leader.write_snapshot(tmp_path / "s3", written[-1]).rename(dated)
+    result = check(tmp_path)
+    assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["later file"])
