@@ -51,8 +51,7 @@ def introduce_procedure(
         return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
     if plan.choices:
         return "Plan", f"to keep {describe_source(procedure)}; restart the clients afterwards"
-    kept = "some server loads" if plan.has_earlier_loss or plan.unloaded_records else "some disk has"
-    text = f"may lose {loss}" if loss else f"keeps every transaction that {kept}"
+    text = f"may lose {loss}" if loss else "keeps every transaction that some server can load"
     if procedure is plan.alternative:
         text += ", even if the pods start together (`--verbose` has a plan with a start order)"
     elif plan.alternative and is_alone:

@@ -186,12 +186,12 @@ class HistoryComparer:
         confirmed = find_last_common_write(own, others)
         # A server that has joined another history appends its records to the log of the first.
         replayed = {
-            (txn.zxid, txn.time)
+            txn.zxid: txn
             for first, last in part.spans
             for txn in decode_segments(clip_runs(other.runs, max(first, other.snapshot_zxid + 1), last))
         }
         for txn in part.read():
-            is_request = get_type_name(txn.type) not in EXPIRIES and (txn.zxid, txn.time) not in replayed
+            is_request = get_type_name(txn.type) not in EXPIRIES and txn != replayed.get(txn.zxid)
             if is_request and (paths := [*list_changed_paths(txn.effective_operations)]):
                 if not is_applied(txn.zxid):
                     writes.is_complete = False

@@ -319,8 +319,7 @@ class StoppedEnsemble:
     def _list_later_files(self, readable: Sequence[Disk]) -> Iterator[Doubt]:
         """Yield a doubt for each disk or copy that shows a later transaction than these, but cannot load it whole."""
         for disk in (*self.supplied, *self.copies.folders):
-            # The name of a disk's invalid snapshot is weighed by `list_limitations`.
-            zxid = max(disk.shown_zxid, (disk in self.copies.folders and disk.recovery.had) or 0)
+            zxid = max(disk.shown_zxid, disk.recovery.had or 0)
             zxid = max(zxid, self.unlogged_zxid * (disk.snapshot_end == self.unlogged_zxid))
             if (skipped := self.reader.find_last_skipped_write(disk)) > disk.snapshot_end:
                 zxid = max(zxid, skipped)

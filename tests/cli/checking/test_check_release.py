@@ -102,7 +102,8 @@ def test_the_screen_of_three_voters_has_at_most_35_lines(zabcheck, write_config,
     lines = outcome.out.splitlines()
     assert (outcome.status, len(lines) <= 35, max(map(len, lines)) <= 80) == (1, True, True), outcome.out
     assert re.match(
-        r"Warning: .* /tmp can delete all data\..* move its whole dataDir", " ".join(" ".join(lines[1:3]).split())
+        r"Warning: .* /tmp can delete all data\..* move its whole dataDir",
+        " ".join(" ".join(lines[1:3]).split()),
     )
     assert re.search(
         r"^- (Upgrade|Before you start)(.*\n)+? +lost write: ", "\n".join(lines[:24]), re.MULTILINE

@@ -140,7 +140,7 @@ def test_a_pass_states_its_premises_although_the_plan_needs_none(tmp_path, capsy
     servers = [Server(zxids(1, 4), 1), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
     status, text = run(capsys, write_ensemble(tmp_path / "r", servers))
     assert status == 0
-    assert "keeps every transaction that some disk has" in (text := " ".join(text.split()))
+    assert "keeps every transaction that some server can load" in (text := " ".join(text.split()))
     assert "Assumes: no disk was restored" in text
 
 

@@ -238,11 +238,11 @@ def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_p
     plan = check(tmp_path).plan
     assert (plan.has_earlier_loss, plan.unloaded_records) == (False, (3,))
     fields = dict(list_plan_fields(plan))
-    assert ("logs of server 3" in fields["Not used"], "some disk has" in fields["Plan"]) == (True, False)
+    assert ("logs of server 3" in fields["Not used"], "can load" in fields["Plan"]) == (True, True)
     probe(tmp_path, ALL[-1], "srvr-before.txt", s3="leader")
     probe(tmp_path, 0, s1=None, s2=None, s3=None)
     fields = dict(list_plan_fields(check(tmp_path).plan))
-    assert ("lost earlier" in fields["Not used"], "some disk has" in fields["Plan"]) == (True, False)
+    assert ("lost earlier" in fields["Not used"], "can load" in fields["Plan"]) == (True, True)
     assert validate(tmp_path).is_plan_deferred
 
 
@@ -535,3 +535,14 @@ def test_a_snapshot_whose_name_hides_its_later_writes_is_no_pass(has_digests, tm
     leader.write_snapshot(tmp_path / "s3", written[-1]).rename(dated)
     result = check(tmp_path)
     assert (result.verdict, [each.kind for each in result.plan.doubts]) == ("incomplete", ["later file"])
+
+
+@pytest.mark.parametrize("is_logged_elsewhere", [True, False])
+def test_a_damaged_snapshot_that_is_ahead_of_all_logs_is_no_pass(is_logged_elsewhere, tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
+    others = (0, written if is_logged_elsewhere else written[:2])
+    write_parts(tmp_path, leader, others, others, (0, written[:2]))
+    snapshot = leader.write_snapshot(tmp_path / "s3", written[-1])
+    snapshot.write_bytes(snapshot.read_bytes()[:-20])
+    doubts = [each.kind for each in check(tmp_path).plan.doubts]
+    assert doubts == ([] if is_logged_elsewhere else ["later file"])
