@@ -134,10 +134,10 @@ def test_the_screen_names_every_bug_that_harms_data_and_each_action_once(
 @pytest.mark.parametrize(
     ("settings", "expected"),
     [
-        ("dataDir=/tmp/zookeeper\n", ["of /tmp .* set dataDir to", "autopurge is off"]),
+        ("dataDir=/tmp/zookeeper\n", ["of /tmp .* move its whole dataDir,", "autopurge is off"]),
         (
             "dataDir=/data\ndataLogDir=//var/tmp/\nautopurge.purgeInterval=1\n",
-            ["of /var/tmp .* set dataLogDir"],
+            ["of /var/tmp .* move its whole dataLogDir,"],
         ),
         (
             "dataDir=/x/../tmp\ndataLogDir=/tmp/log\nautopurge.purgeInterval=+012\n",
