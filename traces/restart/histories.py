@@ -201,7 +201,7 @@ class HistoryComparer:
                 else:
                     doubtful |= dict.fromkeys(paths)
         written = [path for path, stat in sorted(own.items()) if stat.mzxid in part and path not in changed]
-        unlogged = [path for path in written if is_lacking(own[path].mzxid)]
+        unlogged = [path for path in written if own[path].mzxid > confirmed and is_lacking(own[path].mzxid)]
         missed = self._list_missed_znodes(holder, other, own, others) if are_rivals else ()
         unexplained = [path for path in (*doubtful, *written, *missed) if path not in changed]
 
