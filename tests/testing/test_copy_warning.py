@@ -142,7 +142,8 @@ def test_gate_shows_the_warning_in_every_run(capsys):
         '[[validate]]\nrecordings = "steps.jsonl"\nmodel = "shares.py"\nexpect = "conforms"\n'
     )
     status, out, locations = run_with_ci_reports(["gate", "--json", "gate.json"], capsys)
-    assert (status, count_warnings(out), len(locations)) == (1, 3, 3)
+    assert (status, count_warnings(out), len(locations)) == (1, 1, 1)
+    assert out.count("[1]") == 3 + 1  # each check refers to the one warning
     cells = json.loads(Path("gate.json").read_text())["cells"]
     assert [count_warnings(*cell["assumptions"]) for cell in cells] == [1, 1, 1]
     assert main(["gate", "--quiet"]) == 1

@@ -67,7 +67,10 @@ def test_the_only_complete_tree_is_on_a_disk_with_other_damage(tmp_path):
     write_trees(tmp_path, leader, zxids[-1], leader.tree, without(leader.tree, "/lost"), zxids)
     write_file(tmp_path / "s1", "snapshot.100000003", b"")
     plan, wiped = check(tmp_path).plan, check(tmp_path, wipe=1)
-    assert (plan.procedure.snapshot_source, plan.procedure.steps[-1].znode_count) == (1, 7)
+    # The name of the empty snapshot shows a transaction that no disk has, so the steps are a fallback.
+    (fallback,) = plan.choices
+    assert ([each.kind for each in plan.doubts], fallback.loss.after) == (["later file"], zxids[-1])
+    assert (fallback.snapshot_source, fallback.steps[-1].znode_count) == (1, 7)
     assert (wiped.verdict, wiped.plan.procedure, wiped.plan.choices) == ("incomplete", None, ())
 
 
