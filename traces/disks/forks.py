@@ -97,8 +97,9 @@ def read_time(disk: Disk, zxid: int) -> int | None:
 
 
 def decode_segments(segments: Iterable[LogSegment]) -> Iterator[DecodedTxn]:
-    for _, payload in read_segments(segments):
-        report_progress("comparing the transaction logs")
+    for zxid, payload in read_segments(segments):
+        if zxid % PROGRESS_INTERVAL == 0:
+            report_progress("comparing the transaction logs")
         yield decode_txn(payload, "a transaction")
 
 

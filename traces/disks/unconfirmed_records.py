@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, DeleteTxn, SetAclTxn, SetDataTxn
 from zabcheck.traces.disks.forks import decode_segments, find_fork, have_different_records, share_record
+from zabcheck.traces.disks.unlinked import list_shown_writes
 from zabcheck.traces.readers.disks.log_index import clip_runs
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ def _find_last_writes(
     segments: Sequence[LogSegment], sound: Disk, stats: Mapping[str, StatPersisted]
 ) -> dict[str, tuple[int, Write]]:
     """Return the last write to each persistent znode after the last record that ``sound`` confirms, with its zxid."""
-    shown = {each for stat in stats.values() for each in ((stat.czxid, stat.ctime), (stat.mzxid, stat.mtime))}
+    shown = {(zxid, time) for zxid, time, _ in list_shown_writes(stats)}
     writes: dict[str, tuple[int, Write]] = {}
     ephemerals: set[str] = set()
     for txn in decode_segments(segments):

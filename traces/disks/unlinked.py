@@ -81,10 +81,10 @@ def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> li
 
 def find_last_common_write(one: Mapping[str, StatPersisted], other: Mapping[str, StatPersisted]) -> int:
     """Return the last zxid that two trees show with the same time and znode, or 0."""
-    return max((zxid for zxid, *_ in _list_writes(one) & _list_writes(other)), default=0)
+    return max((zxid for zxid, *_ in list_shown_writes(one) & list_shown_writes(other)), default=0)
 
 
-def _list_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int, str]]:
+def list_shown_writes(stats: Mapping[str, StatPersisted]) -> set[tuple[int, int, str]]:
     """Return the zxid, the time and the znode of each write that a tree shows."""
     return {
         (*each, path)

@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import CreateTxn, DeleteTxn, decode_txn
+from zabcheck.formats.transactions import CreateTxn, DeleteTxn
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.disks.forks import decode_segments
 from zabcheck.traces.disks.replay_plan import list_confirmed_ends, may_follow_lost_log
 from zabcheck.traces.disks.wrong_replicas import has_reached, has_zxid_between, list_written_zxids
-from zabcheck.traces.readers.disks.log_index import clip_runs, read_segments
+from zabcheck.traces.readers.disks.log_index import clip_runs
 from zabcheck.traces.restart.combined import LogChain, has_one_history, list_older_disks
 
 if TYPE_CHECKING:
@@ -50,12 +51,13 @@ def list_lost_creates(disk: Disk, supplied: Sequence[Disk]) -> list[str]:
         return []
     tree, lost, previous = disk.build_tree(), dict[str, int](), 0
     known = cache(lambda: sorted([*list_written_zxids(tree), *(r.last for d in supplied for r in d.runs)]))
-    for zxid, payload in read_segments(reversed(chain.segments)):
+    for txn in decode_segments(reversed(chain.segments)):
+        zxid = txn.zxid
         if lost and zxid != previous + 1 and has_zxid_between(known(), previous, zxid):
             lost.clear()  # the transactions that the chain skips may have deleted them
         if zxid > start and not lost:
             break
-        for part in decode_txn(payload, "a transaction").effective_operations:
+        for part in txn.effective_operations:
             if isinstance(part, DeleteTxn):
                 lost.pop(part.path, None)
             elif isinstance(part, CreateTxn) and zxid <= start and not (part.ephemeral or part.path in tree):
@@ -83,12 +85,12 @@ def _list_undone_creates(
 ) -> set[int]:
     """Return the creates that a tree must have applied, because it has applied a delete of their znodes."""
     created, undone = dict[str, int](), list[tuple[int, int]]()
-    for zxid, payload in read_segments(segments):
-        for part in decode_txn(payload, "a transaction").effective_operations:
+    for txn in decode_segments(segments):
+        for part in txn.effective_operations:
             if isinstance(part, CreateTxn):
-                created[part.path] = zxid
+                created[part.path] = txn.zxid
             elif isinstance(part, DeleteTxn) and part.path in created:
-                undone.append((zxid, created.pop(part.path)))
+                undone.append((txn.zxid, created.pop(part.path)))
     reached = {get_epoch(zxid): zxid for zxid in sorted({*ends, *list_written_zxids(tree)})}
     for delete, create in reversed(undone):
         if delete <= reached.get(get_epoch(delete), 0):
@@ -142,7 +144,7 @@ def _lacks_undeleted_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -
             return False
     segments = (part for each in supplied for part in clip_runs(each.runs, min(creates), last))
     return not any(
-        isinstance(part, DeleteTxn) and part.path in lost and zxid > lost[part.path].czxid
-        for zxid, payload in read_segments(segments)
-        for part in decode_txn(payload, "a transaction").effective_operations
+        isinstance(part, DeleteTxn) and part.path in lost and txn.zxid > lost[part.path].czxid
+        for txn in decode_segments(segments)
+        for part in txn.effective_operations
     )
