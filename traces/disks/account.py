@@ -116,6 +116,10 @@ class Disk:
         return Link(self.covered_or_logged_zxid, start + 1, is_certain=False) if is_idle else None
 
     @property
+    def all_links(self) -> list[Link]:
+        return [*self.links, *filter(None, [self.last_link])]
+
+    @property
     def possible_epoch(self) -> int:
         """The last epoch that the server may have joined, also by the names of unreadable files."""
         directory = self.directory

@@ -28,7 +28,7 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping
 
     from zabcheck.formats.transactions import TxnBody
     from zabcheck.traces.disks.account import Disk
@@ -58,7 +58,7 @@ def drop_refuted_links(disk: Disk) -> Disk:
 def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
     own = disk.repaired or disk
-    for before, after in _list_epoch_changes(own) if own.is_sound else ():
+    for before, after in list_epoch_changes(own) if own.is_sound else ():
         related = [each for each in others if _may_have_epoch(each, own, after)]
         if _is_gap(_EpochChange(own, before, after, related)):
             reason = f"version-2: a log or a snapshot before {after:#x} is missing"
@@ -81,7 +81,7 @@ def _may_have_epoch(other: Disk, disk: Disk, start: int) -> bool:
     return True
 
 
-def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
+def list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
     """Yield the first zxid of each epoch that the server replays, after the zxid that precedes it in that replay."""
     before = disk.covered_zxid
     for run in disk.runs:
@@ -106,9 +106,14 @@ class _EpochChange:
         return {link.before for link in links if link.after == self.after}
 
     @cached_property
+    def has_later_logged_end(self) -> bool:
+        """Whether some disk has the record `after`, and continues transactions after `before` with it."""
+        return any(_ends_epoch_later(other.links, self.before, self.after) for other in self.others)
+
+    @cached_property
     def has_later_end(self) -> bool:
         """Whether some disk shows that the epoch began with transactions after `before`."""
-        if any(_ends_epoch_later(other, self.before, self.after) for other in self.others):
+        if any(_ends_epoch_later(other.all_links, self.before, self.after) for other in self.others):
             return True
         # A disk that never reached the epoch has no link to it. Its tree may still fit the digest that this one fails.
         return self.disk.mismatch is not None and any(
@@ -170,12 +175,14 @@ def _may_lack_log_with_writes(change: _EpochChange) -> bool:
     are_adjacent_in_one_file = Link(before, after, is_certain=True) in disk.links
     if are_adjacent_in_one_file or change.is_verified_by_digest:
         return False
-    # A record may be a discarded proposal, so it counts only if the epoch is known to begin later.
+    # A record may be a discarded proposal, so it counts only if the epoch is known to begin later. An idle disk does
+    # not show that by itself, because a restored quorum may have used the epoch's number again.
+    begins_later = change.has_later_end if disk.mismatch else change.has_later_logged_end
     holders = {
         other.server
         for other in change.others
         if _has_applied_between(other, before, after)
-        or (change.has_later_end and clip_runs(other.runs, before + 1, after - 1))
+        or (begins_later and clip_runs(other.runs, before + 1, after - 1))
     }
     # One tree may have kept a discarded write (ZOOKEEPER-1549). It suffices only if this disk also fails a digest.
     needed_holders = 1 if disk.mismatch else 2
@@ -239,6 +246,17 @@ def _has_applied_between(disk: Disk, before: int, after: int) -> bool:
 
 def _skips_version(disk: Disk, before: int, after: int) -> bool:
     """Return whether an epoch continues a version or a cversion that the disk has not reached. It needs no digest."""
+    return any(step > 1 for step in _list_version_steps(disk, before, after))
+
+
+def repeats_version(disk: Disk, before: int, after: int) -> bool:
+    """Return whether an epoch gives a znode a version or a cversion that it had before, so that it omits a write."""
+    is_fuzzy = disk.snapshot_end > before
+    return not is_fuzzy and any(step < 1 for step in _list_version_steps(disk, before, after))
+
+
+def _list_version_steps(disk: Disk, before: int, after: int) -> Iterator[int]:
+    """Yield the amount by which the first write to each znode from ``after`` on advances its counter at ``before``."""
     with suppress(UnreadableError):
         earlier = TreeInput(disk.snapshot, clip_runs(disk.runs, disk.snapshot_zxid + 1, before))
         tree, changed = build_trees(earlier)[0].tree.packed, set[str]()
@@ -248,10 +266,9 @@ def _skips_version(disk: Disk, before: int, after: int) -> bool:
                 path, field, value = _get_counter_update(part)
                 if field and path in tree and path not in changed:
                     stat = unpack_node(tree[path]).stat
-                    if stat.czxid <= before and value > getattr(stat, field) + 1:
-                        return True
+                    if stat.czxid <= before:
+                        yield value - getattr(stat, field)
                 changed.update(list_changed_paths([part]), [path])
-    return False
 
 
 def _get_counter_update(operation: TxnBody | None) -> tuple[str, str, int]:
@@ -265,9 +282,9 @@ def _get_counter_update(operation: TxnBody | None) -> tuple[str, str, int]:
 
 def may_fill_gap(other: Disk, disk: Disk) -> bool:
     """Return whether another disk has transactions that this one skips. Without digests, they may be discarded ones."""
-    return any(_ends_epoch_later(other, *change) for change in _list_epoch_changes(disk))
+    return any(_ends_epoch_later(other.all_links, *change) for change in list_epoch_changes(disk))
 
 
-def _ends_epoch_later(disk: Disk, before: int, after: int) -> bool:
-    ends = (link.before for link in (*disk.links, disk.last_link) if link and link.after == after)
+def _ends_epoch_later(links: Iterable[Link], before: int, after: int) -> bool:
+    ends = (link.before for link in links if link.after == after)
     return any(end > before and get_counter(end) for end in ends)

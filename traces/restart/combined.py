@@ -11,7 +11,7 @@ from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
 from zabcheck.traces.disks.forks import find_fork, have_different_records, share_record
-from zabcheck.traces.disks.gaps import find_end_by_digest, mark_gap
+from zabcheck.traces.disks.gaps import find_end_by_digest, list_epoch_changes, mark_gap, repeats_version
 from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -32,22 +32,23 @@ class LogChain:
     """
 
     def __init__(self, holder: Disk, base: Disk, others: Iterable[Disk], *, guess_from: Disk | None) -> None:
-        self._holder, self._is_own_order = holder, guess_from is holder and holder is not base
+        self._holder = holder
         self._disks = [holder]
         for disk in dict.fromkeys((base, *others)):
             if disk is not holder and not any(have_different_records(disk, each) for each in self._disks):
                 self._disks.append(disk)
         self._runs = [(run, disk) for disk in self._disks for run in disk.runs]
         links = select_epoch_links(
-            (link for disk in self._disks for link in (*disk.links, disk.last_link) if link),
+            (link for disk in self._disks for link in disk.all_links),
             (run for run, _ in self._runs),
         ) | select_epoch_links(base.links, base.runs)
         # A disk without a snapshot has no links, but its logs show the order of their records.
-        own = (
+        own = [
             each
             for each in find_links(holder.runs, [0], {})
             if each.before and not holder.snapshot and each.after != holder.recovery.resumes_at
-        )
+        ]
+        self._logged = {link[:2] for link in (*own, *(link for disk in self._disks for link in disk.links))}
         links = select_epoch_links(own, holder.runs) | links
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         if link := base.last_link:
@@ -55,7 +56,7 @@ class LogChain:
         # A disk's last record before an epoch may be its predecessor. `build_disk` demands evidence for that.
         starts = {run.first for run, _ in self._runs if get_counter(run.first) == 1}
         runs = guess_from.runs if guess_from else ()
-        self._guesses = {
+        self._before |= {
             after: before
             for after in starts - self._before.keys()
             if (
@@ -63,7 +64,6 @@ class LogChain:
                 or max((run.last for run in runs if run.last < after), default=0)
             )
         }
-        self._before |= self._guesses
         self.segments = list(self._walk()) if base in self._disks else []  # the last one first
         files = {file.basename: file for file in base.files}
         lasts = {
@@ -110,10 +110,9 @@ class LogChain:
         holder, segments = self._holder, self._select_segments(self.snapshots[snapshot])
         logs = dict(map(self._cut_log, {each.run.source: each for each in reversed(segments)}.values()))
         disk = reader.read_repaired(holder.server, [snapshot, *logs, *holder.epoch_files], DiskKind.COPIED)
-        guessed = self._guesses.keys() & {run.first for run in disk.runs if run.first > disk.snapshot_zxid}
         if (
             not disk.is_sound
-            or (guessed and guessed - disk.digests.verified_epoch_starts and not self._adds_only_znodes(disk))
+            or not all(self._is_confirmed(disk, *change) for change in list_epoch_changes(disk))
             or mark_gap(disk, self._disks) is not disk
         ):
             return None
@@ -121,11 +120,24 @@ class LogChain:
         cuts = tuple(each for each in logs.values() if each and each != torn)
         return replace(disk, cut=torn, cuts=cuts, is_combined=True)
 
-    def _adds_only_znodes(self, disk: Disk) -> bool:
-        """Return whether the holder's tree confirms the order of its own logs, where no digest can."""
-        if not self._is_own_order or disk.mismatch:
+    def _is_confirmed(self, disk: Disk, before: int, after: int) -> bool:
+        """Return whether the first record of an epoch is known to continue the transaction that ``disk`` puts before it.
+
+        An idle disk shows where an epoch of that number began, but a restored quorum may have used the number again.
+        """
+        if (before, after) in self._logged:
+            return True
+        # Even a digest does not overrule a sound disk, because a transaction that changes no znode fits any digest.
+        trusted = (each for each in self._disks if each.is_sound and not each.mismatch)
+        if any(link.after == after for each in trusted for link in each.links):
             return False
-        return self._holder.build_tree().items() < disk.build_tree().items()
+        if after in disk.digests.verified_epoch_starts:
+            return True
+        if repeats_version(disk, before, after):
+            return False
+        if self._holder.snapshot_zxid >= after:
+            return not disk.mismatch and self._holder.build_tree().items() <= disk.build_tree().items()
+        return any(each.last_link and each.last_link[:2] == (before, after) for each in self._disks)
 
     def _cut_log(self, end: LogSegment) -> tuple[Source, tuple[str, int] | None]:
         """Return a log without the records after a segment, and the cut that gives it from the supplied file."""
