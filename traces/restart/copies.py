@@ -64,7 +64,7 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     epochs = next((each.epoch_files for each in (disk, *reversed(ordered)) if each.epoch_files), [])
     pooled = reader.read(disk.server, [*logs.values(), *epochs], is_changed=True)
     is_gain = pooled.last_zxid > disk.last_zxid or not disk.is_whole
-    if not is_gain or get_epoch(pooled.last_zxid) < disk.current_epoch:
+    if not is_gain or get_epoch(pooled.last_zxid) < max(disk.current_epoch, pooled.current_epoch):
         return None
     bases = (each for each in ordered if each.snapshot and each in reached)
     for base in sorted(bases, key=lambda each: -each.snapshot_zxid):

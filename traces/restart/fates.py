@@ -82,7 +82,7 @@ class Fates:
         ensemble = self._ensemble
         members, epochs = ensemble.recording.members, ensemble.epochs
         holders = [disk for disk in self._at_stake if txn in self._histories[disk]]
-        epoch = max(map(ensemble.copies.find_joined_epoch, holders), default=0)
+        epoch = max((disk.current_epoch for disk in holders), default=0)
         witnesses = [
             disk
             for disk in self._at_stake
@@ -98,7 +98,8 @@ class Fates:
             return Fate.OMITTED
         if all(disk in ensemble.copies.folders for disk in holders):
             return Fate.ONLY_IN_COPY
-        if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= epoch:
+        joined = max(map(ensemble.copies.find_joined_epoch, holders))
+        if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= joined:
             return Fate.KEPT
         # The history of the later epoch is unknown, but it began with every commit.
         is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(

@@ -280,9 +280,16 @@ class HistoryComparer:
     def served_after(self, one: Disk, other: Disk, copies: Sequence[Disk]) -> bool:
         """Return whether the epochs or the clocks show that one history served later, and neither contradicts that."""
 
+        def is_idle(disk: Disk) -> bool:
+            # No file has the time of an epoch without records.
+            return disk.possible_epoch > get_epoch(disk.covered_or_logged_zxid)
+
         def has_later_epoch(later: Disk, earlier: Disk) -> bool:
             # The disks may have been restored after a copy was set aside, and then count their epochs again.
             if later in copies or later.current_epoch <= earlier.possible_epoch:
+                return False
+            # It may be the one that was restored and started last.
+            if is_idle(earlier) and self._find_own_part(earlier, later).spans:
                 return False
             joined = [each for each in self._ensemble.supplied if each.current_epoch == later.current_epoch]
             is_established = self._ensemble.epochs.is_established_after(later.current_epoch - 1, joined)
@@ -294,9 +301,8 @@ class HistoryComparer:
             )
 
         def has_later_record(later: Disk, earlier: Disk) -> bool:
-            # No file has the time of an epoch without records. A folder of another history has not served since.
-            is_idle = earlier.possible_epoch > get_epoch(earlier.covered_or_logged_zxid)
-            if is_idle and (earlier not in copies or self.are_related(later, earlier)):
+            # A folder of another history has not served since.
+            if is_idle(earlier) and (earlier not in copies or self.are_related(later, earlier)):
                 return False
             time, earlier_time = (read_time(each, each.covered_or_logged_zxid) for each in (later, earlier))
             return time is not None and earlier_time is not None and time > earlier_time

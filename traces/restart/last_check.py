@@ -141,7 +141,7 @@ class _Check:
             # Only an older snapshot may have it. A digest then shows whether a later epoch has continued it.
             is_continued = any(each > zxid for each in leader.digests.verified_epoch_starts)
             own_epoch = leader.current_epoch if is_continued else get_epoch(zxid)
-            epoch = max(map(copies.find_joined_epoch, holders), default=own_epoch)
+            epoch = max((disk.current_epoch for disk in holders), default=own_epoch)
             others = (disk for disk in self._supplied if disk.is_whole and disk not in holders)
             if any(disk.current_epoch > epoch for disk in others):
                 revived.add(zxid)

@@ -401,9 +401,10 @@ class _Planner:
             for disk in (kept, *self._disks.values())
             if (disk.cut or (disk.is_torn and not disk.ends_in_snapshot)) and disk.last_zxid >= kept.last_zxid
         }
+        has_fork = any(self._comparer.have_fork(kept, disk) for disk in self._ensemble.at_stake)
         return Loss(
             tuple(replace(each, may_be_committed=True) for txn, each in ranges.items() if txn not in held),
-            is_other_history=bool(rivals) or any(map(self._ensemble.list_rivals, starting)),
+            is_other_history=has_fork or bool(rivals) or any(map(self._ensemble.list_rivals, starting)),
             torn=tuple(sorted(torn)),
             after=Hex(kept.covered_or_logged_zxid) if lacks_logs else None,
             revived=tuple(ranges[txn] for txn in sorted(self._select_revived(kept, rivals))),

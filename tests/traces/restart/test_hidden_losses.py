@@ -335,11 +335,17 @@ def test_the_fallback_keeps_the_records_before_the_damage(damage, kept, tmp_path
 
 
 def test_a_restore_that_leaves_the_epoch_files_does_not_discard_the_old_data(tmp_path):
-    """Epoch 2 began with all transactions. The snapshots and logs were then moved aside for those of a backup."""
+    """The snapshots and logs were moved aside for those of a backup. No file shows whether epoch 2 began with them."""
     folder = write_ensemble(tmp_path / "r", [Server(SOME, 2)] * 3)
     old = Server(ALL, 1, files={"currentEpoch": None, "acceptedEpoch": None})
     result = check(add_copy(folder, 2, old))
-    assert (result.verdict, summarize_choices(result.plan)) == ("incomplete", [(0, 0), (5, 0)])
+    assert (result.verdict, summarize_choices(result.plan)) == ("incomplete", [(0, 5), (5, 0)])
+
+
+def test_a_copy_without_epoch_files_does_not_carry_a_tail_into_a_later_epoch(tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)])
+    old = Server(ALL, 1, files={"currentEpoch": None, "acceptedEpoch": None})
+    assert summarize_choices(check(add_copy(folder, 2, old)).plan) == [(0, 5), (5, 0)]
 
 
 @pytest.mark.parametrize(

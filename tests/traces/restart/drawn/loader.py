@@ -95,10 +95,11 @@ def load_disks(truth, hosts):
 
 
 def load_copies(truth, hosts):
-    """Yield the folders that were set aside, and moved logs with the rest of their disk."""
+    """Yield the folders that were set aside, and moved logs with the rest of their disk if that has their history."""
     for home in sorted(hosts.iterdir()):
         for name in sorted({path.name for path in home.glob("**/version-2.*") if ".new" not in path.name}):
             yield Replica(truth, home.glob(f"**/{name}/*"), home.glob(f"**/{name}"))
         if moved := list(home.glob("backup/version-2/*")):
             rest = [path for path in list_disk_files(home) if path.stem != "log"]
-            yield Replica(truth, moved + rest, [home / "backup/version-2"])
+            logs, whole = (Replica(truth, paths, [moved[0].parent]) for paths in (moved, moved + rest))
+            yield whole if logs.head in whole.history else logs
