@@ -121,7 +121,7 @@ class LogChain:
         return replace(disk, cut=torn, cuts=cuts, is_combined=True)
 
     def _is_confirmed(self, disk: Disk, before: int, after: int) -> bool:
-        """Return whether the first record of an epoch is known to continue the transaction that ``disk`` puts before it.
+        """Return whether an epoch is known to continue the transaction that ``disk`` puts before it.
 
         An idle disk shows where an epoch of that number began, but a restored quorum may have used the number again.
         """
