@@ -44,7 +44,12 @@ def mark_gaps(disks: Mapping[int, Disk], replicas: ReplicaComparison) -> dict[in
     """Return the disks without refuted links, and with `mark_gap` unless a digest confirms their trees."""
     disks = {sid: drop_refuted_links(disk) for sid, disk in disks.items()}
     verified = () if replicas.is_diverged else replicas.verified_snapshots
-    return {sid: disk if sid in verified else mark_gap(disk, disks.values()) for sid, disk in disks.items()}
+    marked = {sid: mark_gap(disk, disks.values()) for sid, disk in disks.items()}
+    # The comparison fills a gap from other disks, so its digests confirm a disk only if its own replay fits them too.
+    return {
+        sid: disk if marked[sid] is disk or (sid in verified and not disk.mismatch) else marked[sid]
+        for sid, disk in disks.items()
+    }
 
 
 def drop_refuted_links(disk: Disk) -> Disk:

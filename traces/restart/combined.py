@@ -220,7 +220,8 @@ def _fails_digest_at_joint(combined: Disk, disks: Sequence[Disk]) -> bool:
         has_snapshot = combined.snapshot in disk.files and combined.snapshot_end >= zxid - 1
         return has_snapshot or disk.has_record(zxid - 1)
 
-    return not any(disk.has_record(zxid) and has_predecessor(disk) for disk in disks)
+    holders = (disk for disk in disks if disk.has_record(zxid) and has_predecessor(disk))
+    return all(have_different_records(disk, combined) for disk in holders)
 
 
 def list_older_disks(reader: DiskReader, holder: Disk, others: Sequence[Disk], before: int) -> Iterator[Disk]:
