@@ -67,7 +67,7 @@ _DOUBTS = {
     ),
     DoubtKind.DUPLICATE_LOG: (
         "ZooKeeper may replay {detail} in place of another log with that zxid",
-        "move the original of that file out of its version-2, keep it, and copy again",
+        "on the server, move the file with exactly that name out of version-2, keep it, and copy again",
     ),
     DoubtKind.ORACLE: ("the ensemble sets oraclePath, which is not modeled", ""),
     DoubtKind.UNMODELED_SETTING: (
