@@ -39,7 +39,8 @@ def list_unconfirmed_records(partial: Disk, sound: Disk, others: Iterable[Disk])
         stats = sound.read_stats()
         writes = _find_last_writes(segments, sound, stats)
         if not writes or find_fork(partial, sound) is not None:
-            return sorted(writes)
+            deleted = {path for path, (_, write) in writes.items() if isinstance(write, DeleteTxn)}
+            return sorted(writes.keys() - (deleted - stats.keys()))
         lacking = {path for path, (zxid, write) in writes.items() if _may_lack(stats.get(path), zxid, write)}
         relatives = [
             each for each in others if share_record(each, sound) and not have_different_records(each, sound)

@@ -3,6 +3,7 @@
 The last write that both trees show *confirms* the transactions before it. The operator must choose in these cases:
 
 - The Stats conflict.
+- The newer disk has logged all later transactions, and lacks a persistent znode that none of them deletes.
 - The newer tree lacks a persistent znode of the older one, because a lost znode looks like a deleted one. For a copy,
   which no start touches, this applies only if the znode's creation is not confirmed.
 - The servers' logs show a lost or restored disk or a digest mismatch, or an epoch's times contradict its zxids. Every
@@ -16,7 +17,10 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.java_compat import wrap_int32
+from zabcheck.formats.transactions import DeleteTxn
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.traces.disks.forks import decode_segments
+from zabcheck.traces.readers.disks.log_index import clip_runs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -77,6 +81,29 @@ def list_unconfirmed_writes(older: Disk, newer: Disk, *, is_suspect: bool) -> li
         and not stat.ephemeral_owner
         and is_unconfirmed(path, stat)
     )
+
+
+def list_undeleted_znodes(older: Disk, newer: Disk) -> list[str]:
+    """Return the persistent znodes that the newer disk lacks, although it has all later records and no delete."""
+    end = older.covered_or_logged_zxid
+    may_have_unlogged_deletes = newer.snapshot_end > newer.last_zxid
+    if may_have_unlogged_deletes or not logs_all_changes(older, newer):
+        return []
+    tree = newer.build_tree()
+    missing = {
+        path
+        for path, stat in older.read_stats().items()
+        if path not in tree and stat.czxid <= end and not stat.ephemeral_owner
+    }
+    for txn in decode_segments(clip_runs(newer.runs, end + 1, newer.last_zxid) if missing else ()):
+        missing -= {part.path for part in txn.effective_operations if isinstance(part, DeleteTxn)}
+    return sorted(missing)
+
+
+def logs_all_changes(older: Disk, newer: Disk) -> bool:
+    """Return whether the logs of the newer disk have the last record of the older one, and all that follow."""
+    end = older.covered_or_logged_zxid
+    return older.has_record(end) and newer.has_records_from(end)
 
 
 def find_last_common_write(one: Mapping[str, StatPersisted], other: Mapping[str, StatPersisted]) -> int:

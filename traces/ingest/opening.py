@@ -49,6 +49,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.dsl.report_data import Remark
     from zabcheck.formats.config.ensemble import EnsembleConfig
+    from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Configured, Recording
     from zabcheck.traces.ingest.disk_layout import DiskLayout
     from zabcheck.traces.ingest.redaction import Redactor
@@ -137,7 +138,7 @@ def open_recording(
         stored_log_ends=header.log_ends if header else {},
         may_lack_files=found.may_lack_files,
         layouts=layouts,
-        has_unfinished_copy=found.has_unfinished_copy,
+        unfinished_files=found.unfinished_files,
         earlier_archive=found.earlier_archive,
         is_config_given=configuration is not None,
         warnings=() if isinstance(remark, str) else (remark.text,),
@@ -159,7 +160,7 @@ class _FoundFiles(NamedTuple):
     files: DiscoveredFiles
     earlier_archive: Archive | None
     may_lack_files: bool
-    has_unfinished_copy: bool
+    unfinished_files: tuple[Source, ...]
     # For each archive of ``collect`` that may have left out a disk, the servers whose disks it did read.
     read_disks: list[set[int]]
 
@@ -173,13 +174,13 @@ def _find_files(
     listed = list(read_bundled(names[0]) if is_bundled else expand_inputs(names, read_errors, folders))
     may_lack_files = bool(read_errors)  # so far, only the listing can have failed
     sources = [each for each in listed if not UNFINISHED_PATTERN.search(each.name)]
-    has_unfinished_copy = len(sources) < len(listed)
-    if has_unfinished_copy:
+    unfinished = tuple(each for each in listed if UNFINISHED_PATTERN.search(each.name))
+    if unfinished:
         notes.append("ignored the folders *.new-z*, which a recovery plan may have left incomplete")
     latest, archive = split_archives(names, sources)
     read_disks: list[set[int]] = []
     files = discover_files(list(check_and_drop_markers(latest, notes, read_disks)), read_errors, folders)
-    return _FoundFiles(files, archive, may_lack_files, has_unfinished_copy, read_disks)
+    return _FoundFiles(files, archive, may_lack_files, unfinished, read_disks)
 
 
 class _Configuration(NamedTuple):

@@ -106,7 +106,7 @@ class OpenRecording:
     )
     # From the headers of all event files.
     stored_tree_faults: frozenset[TreeFault] = frozenset()
-    has_unfinished_copy: bool = False  # see `name_unfinished`
+    unfinished_files: tuple[Source, ...] = ()  # see `name_unfinished`
     earlier_archive: Archive | None = None
     warnings: tuple[str, ...] = ()  # the notes that every front end shows
     kept_choice: str | None = None  # of the recovery plan, as named by the user

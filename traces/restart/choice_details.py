@@ -33,6 +33,7 @@ class ChoiceDescriber:
         self._ensemble, self._choices, self._comparer = ensemble, choices, comparer
         self._copies = [source for source, choice in choices.items() if choice.folder]
         self._all_copies = [*self._copies, *ensemble.copies.folders]
+        self._last_joined = ensemble.epochs.find_last_joined([*ensemble.supplied, *ensemble.copies.folders])
 
     def describe_all(self) -> dict[Disk, Procedure]:
         return {source: self._describe(source, choice) for source, choice in self._choices.items()}
@@ -91,10 +92,12 @@ class ChoiceDescriber:
         if other is kept or (is_newest and kept not in self._copies):
             return False
         has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)
+        # A shorter history stands for an epoch of which only a sign remains.
+        has_unknown_epoch = self._last_joined > max(each.current_epoch for each in self._choices)
         return (
             has_later_epoch
             or (kept in self._copies and other not in self._copies)
-            or self._includes(kept, other)
+            or (has_unknown_epoch and self._includes(kept, other))
             or self._comparer.served_after(other, kept, self._copies)
         )
 
@@ -102,6 +105,9 @@ class ChoiceDescriber:
         def has_same_transactions(other: Disk) -> bool:
             return self._comparer.includes(kept, other) and self._comparer.includes(other, kept)
 
+        # Only a text log or a probe may show the last epoch, and nothing shows its history.
+        if self._ensemble.epochs.find_last_joined(()) > kept.current_epoch:
+            return False
         # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
         supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)
         joined = (each for each in supplied if each.possible_epoch > kept.current_epoch)

@@ -12,7 +12,12 @@ from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.forks import find_fork, have_different_records
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unconfirmed_records import list_unconfirmed_records
-from zabcheck.traces.disks.unlinked import has_other_history, have_same_beginning, list_missed_writes
+from zabcheck.traces.disks.unlinked import (
+    has_other_history,
+    have_same_beginning,
+    list_missed_writes,
+    list_undeleted_znodes,
+)
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
@@ -21,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk, DiskReader
+    from zabcheck.traces.restart.doubts import TreeComparer
     from zabcheck.traces.restart.epochs import Epochs
 
 
@@ -70,7 +76,7 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     for base in sorted(bases, key=lambda each: -each.snapshot_zxid):
         snapshots = (file for _, file in sort_by_zxid(base.files, "snapshot"))
         whole = reader.read_repaired(disk.server, [*snapshots, *pooled.files], DiskKind.RESTORED)
-        if whole.is_sound:
+        if whole.is_sound and find_fork(whole, whole) is None:
             return replace(whole, is_combined=True)
     return None
 
@@ -78,8 +84,10 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
 class Copies:
     """The copies in a recording, compared with the servers' disks and backups."""
 
-    def __init__(self, folders: Mapping[Disk, str], disks: Sequence[Disk], epochs: Epochs) -> None:
-        self.folders, self._disks = folders, disks
+    def __init__(
+        self, folders: Mapping[Disk, str], disks: Sequence[Disk], epochs: Epochs, trees: TreeComparer
+    ) -> None:
+        self.folders, self._disks, self._trees = folders, disks, trees
         self._newest = max((max(disk.last_zxid, disk.snapshot_end) for disk in disks), default=0)
         # The results of `_put_back`, unless a later transaction suggests that they are only an older backup.
         self.completed = {
@@ -87,7 +95,7 @@ class Copies:
             for copy in folders
             if copy.is_combined and not copy.recovery.reason and copy.last_zxid >= self._newest
         }
-        self.needed: list[Disk] = []  # they are from the last epoch, or no sound disk has their end
+        self.needed: list[Disk] = []  # they are from the last epoch, or have data that no sound disk has
         self.ahead: list[Disk] = []  # of those, the ones whose end no disk has at all
         self.unlogged: list[Disk] = []  # ahead only by the writes that entered a fuzzy snapshot
         for copy in folders:
@@ -112,6 +120,18 @@ class Copies:
         """Return the servers that have logged a transaction, according to their copies."""
         return {copy.server for copy in self.folders if copy.has_record(zxid)}
 
+    def _has_own_znodes(self, copy: Disk) -> bool:
+        """Return whether the copy and the later logs give znodes that a disk lacks, or has in another state."""
+        if not (copy.is_sound and copy.last_zxid):
+            return False
+        compared = [*self._disks, copy]
+        key = next(key for key, each in self._trees.number(compared).items() if each is copy)
+        trees = self._trees.compare(compared)
+        if any(key not in each.missing_on for each in trees.differences):
+            return True
+        is_skipped = any(each.server == key for each in trees.skipped)
+        return is_skipped and any(list_undeleted_znodes(copy, disk) for disk in self._disks if disk.is_sound)
+
     def _classify(self, copy: Disk, disks: Sequence[Disk], epochs: Epochs) -> None:
         holders = list_holders(copy, disks, [*self.folders])
         is_empty = not get_counter(copy.covered_or_logged_zxid) and holders == [*disks]
@@ -119,7 +139,7 @@ class Copies:
             if copy.snapshot_end > self._newest:
                 self.unlogged.append(copy)
             is_from_last_epoch = copy.is_whole and not epochs.is_established_after(copy.current_epoch, disks)
-            if is_from_last_epoch or self.outlasts_disks(copy):
+            if is_from_last_epoch or self.outlasts_disks(copy) or self._has_own_znodes(copy):
                 self.needed.append(copy)
         else:
             self.needed.append(copy)

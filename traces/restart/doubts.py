@@ -20,6 +20,8 @@ from zabcheck.traces.disks.unlinked import (
     have_same_beginning,
     list_missed_writes,
     list_unconfirmed_writes,
+    list_undeleted_znodes,
+    logs_all_changes,
     may_precede,
 )
 from zabcheck.traces.restart.losses import list_other_znodes
@@ -142,9 +144,8 @@ class TreeComparer:
         return sorted({*list_missed_writes(older, newer), *self._list_unconfirmed(older, newer)})
 
     def _compute_unconfirmed(self, older: Disk, newer: Disk) -> list[str]:
-        end = older.covered_or_logged_zxid
-        if older.has_record(end) and newer.has_records_from(end):  # they show what became of each znode
-            return []
+        if logs_all_changes(older, newer):
+            return list_undeleted_znodes(older, newer)
         is_suspect = self._shows_damage or self._has_reversed_times(older, newer)
         return list_unconfirmed_writes(older, newer, is_suspect=is_suspect)
 

@@ -22,7 +22,12 @@ from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limi
 from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
 from zabcheck.traces.restart.server_lists import check_loaded_lists, list_without_config
-from zabcheck.traces.restart.setup import check_setup, list_duplicate_ids, list_unread_data
+from zabcheck.traces.restart.setup import (
+    check_setup,
+    list_duplicate_ids,
+    list_orphaned_copies,
+    list_unread_data,
+)
 from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.restart.steps import get_server_name
 from zabcheck.traces.results.recovery import LoadFaults
@@ -105,7 +110,7 @@ class StoppedEnsemble:
             self.found = {
                 sid: mark_gap(disk, [*self.found.values(), *folders]) for sid, disk in self.found.items()
             }
-        needed = Copies(folders, [*self.found.values()], self.epochs).needed
+        needed = Copies(folders, [*self.found.values()], self.epochs, self.trees).needed
         better = self._find_better_trees(needed, [*self.found.values(), *folders])
         # The disks with older snapshots, where those give better trees.
         self.older = [*better.values()]
@@ -130,7 +135,7 @@ class StoppedEnsemble:
         backups = (self.disks[sid] for sid in what_if.restore)
         self.supplied = [disk for disk in (*self.found.values(), *backups) if disk.files]
         self.repaired = {sid: disk.repaired or disk for sid, disk in self.disks.items()}
-        self.copies = Copies(folders, self.supplied, self.epochs)
+        self.copies = Copies(folders, self.supplied, self.epochs, self.trees)
         self.at_stake = [*self.supplied, *self.copies.needed]
         self.last_epoch = self.epochs.find_last_used([*self.supplied, *self.copies.folders])
         self.last_zxid = max((disk.last_zxid for disk in self.at_stake), default=0)
@@ -187,7 +192,8 @@ class StoppedEnsemble:
 
     @cached_property
     def _has_conflict(self) -> bool:
-        return self.are_in_conflict([*self.at_stake, *self.older])
+        # An older snapshot of a damaged disk may have the same damage, and no comparison has included it.
+        return bool(self._incomplete) or self.are_in_conflict([*self.at_stake, *self.older])
 
     def list_starting(self, disks: Mapping[int, Disk]) -> list[Disk]:
         return [disk for sid, disk in disks.items() if sid not in self.down and disk.kind not in UNABLE_KINDS]
@@ -238,7 +244,7 @@ class StoppedEnsemble:
             without_myid=tuple(
                 each.server for each in starting if self.found[each.server].kind is DiskKind.MISSING
             ),
-            has_unfinished_copy=self.recording.has_unfinished_copy,
+            has_unfinished_copy=bool(self.recording.unfinished_files),
             moved_logs=tuple(self.copies.completed) if has_copies else (),
             is_config_given=self.recording.is_config_given,
             without_config=list_without_config(self.recording, [each.server for each in starting])
@@ -304,6 +310,10 @@ class StoppedEnsemble:
             self.trees.check(starting, is_strict=is_strict), None
         )
         return (conflict,) if conflict else ()
+
+    @cached_property
+    def _unfinished_copies(self) -> list[Doubt]:
+        return [*islice(list_orphaned_copies(self.recording, [*self.supplied, *self.copies.folders]), 1)]
 
     def _list_later_logs(self) -> Iterator[Doubt]:
         """Yield a doubt if the servers' text logs show more than any disk has, as after a restore of all disks."""
@@ -376,6 +386,7 @@ class StoppedEnsemble:
         else:
             yield from self._list_later_logs()
         yield from list_unread_data(self.recording)
+        yield from self._unfinished_copies
         yield from check_loaded_lists(self.recording, disks.keys() - self.down)
         found = self.found | dict(self._list_filled()) | copies.completed if has_copies else self.found
         doubts = [*list_limitations(self.recording, found, disks, self.down, abstraction.former_quorums)]

@@ -7,6 +7,7 @@ from itertools import pairwise
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
+from zabcheck.formats.disk.transaction_log import find_last_intact_zxid
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.ingest.file_types import PACKED_PATTERN
@@ -95,6 +96,16 @@ def list_unread_data(recording: OpenRecording) -> Iterator[Doubt]:
         base = PurePosixPath(name).name
         if name in files.renamed_data or RENAMED_PATTERN.search(base) or ARCHIVE_PATTERN.search(base):
             yield Doubt(DoubtKind.UNREAD_DATA, detail=name)
+
+
+def list_orphaned_copies(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Doubt]:
+    """Yield a doubt for each file of an unfinished copy whose data none of the disks has, as if its source is lost."""
+    files, names = recording.unfinished_files, {file.basename for disk in disks for file in disk.files}
+    ends = {log: find_last_intact_zxid(log) for _, log in sort_by_zxid(files, "log")}
+    ends |= {file: zxid for zxid, file in sort_by_zxid(files, "snapshot") if file.basename not in names}
+    for file, zxid in ends.items():
+        if zxid and not any(disk.has_record(zxid) or disk.shown_zxid == zxid for disk in disks):
+            yield Doubt(DoubtKind.UNREAD_DATA, detail=str(PurePosixPath(file.name).parent))
 
 
 def _find_duplicate_log(disk: Disk) -> str | None:

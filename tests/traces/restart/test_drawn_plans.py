@@ -30,6 +30,7 @@ WITH_INCIDENTS += (211032, 220006, 220033, 220092, 220152, 230004, 241037, 25003
 WITH_INCIDENTS += (250070, 250124, 250141, 280038, 280048, 280083, 280146, 280155)
 WITH_INCIDENTS += (201122, 210100, 221015, 250026, 290100, 300030, 300065, 300115, 300132, 300150)
 WITH_INCIDENTS += (300184, 300210, 300287)
+WITH_DAMAGED_SNAPSHOTS = (320032, 320072, 320207, 320255, 330111)
 # CI omits these.
 LONG = (0, 1, 3, 4, 5, 6, 8, 9, 10, 11, 13, 28, 33, 37, 67, 139, 141, 149, 164, 184, 221, 411, 10272, 30113)
 LONG += (50040, 50048, 50090, 50117, 50119, 51132, 60028, 60034, 60083, 61021, 61132)
@@ -37,11 +38,16 @@ LONG += (50040, 50048, 50090, 50117, 50119, 51132, 60028, 60034, 60083, 61021, 6
 
 @pytest.mark.slow
 @pytest.mark.long_cases(*map(str, LONG))
-@pytest.mark.parametrize("seed", [*range(14), *WITH_INCIDENTS, *WITHOUT_FEATURES, *WITH_FEATURES])
+@pytest.mark.parametrize(
+    "seed", [*range(14), *WITH_INCIDENTS, *WITHOUT_FEATURES, *WITH_FEATURES, *WITH_DAMAGED_SNAPSHOTS]
+)
 def test_plans_keep_what_the_disks_have(seed, tmp_path):
-    has_incidents = seed not in WITH_FEATURES + WITHOUT_FEATURES
     trial = Trial(
-        seed, tmp_path, has_features=seed not in WITHOUT_FEATURES, has_incidents=has_incidents
+        seed,
+        tmp_path,
+        has_features=seed not in WITHOUT_FEATURES,
+        has_incidents=seed not in WITH_FEATURES + WITHOUT_FEATURES,
+        damages_snapshots=seed in WITH_DAMAGED_SNAPSHOTS,
     ).run()
     assert not trial.faults, trial.events
 

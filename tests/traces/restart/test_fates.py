@@ -89,9 +89,24 @@ def test_a_copy_that_is_ahead_is_the_first_choice_and_its_epoch_is_not_reused(tm
 
 @pytest.mark.slow
 def test_an_unfinished_sibling_is_no_source(tmp_path):
-    folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1)])
     result = check(add_copy(folder, 2, Server(ALL, 1), "version-2.new-z01234"))
     assert (result.plan.procedure.changes_files, "*.new-z*" in result.restart.notes[0]) == (False, True)
+
+
+@pytest.mark.slow
+def test_an_unfinished_sibling_whose_source_is_lost_prevents_a_plan(tmp_path):
+    folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
+    sibling = add_copy(folder, 2, Server(ALL, 1), "version-2.new-z01234") / "s2/version-2.new-z01234"
+    result = check(folder)
+    doubts = [(each.kind, each.detail) for each in result.plan.doubts]
+    assert (result.verdict, result.plan.procedures, doubts) == (
+        "incomplete",
+        (),
+        [("unread data", str(sibling))],
+    )
+    sibling.rename(sibling.with_name("version-2.found"))
+    assert summarize_choices(check(folder).plan) == [(0, 0), (5, 0)]
 
 
 @pytest.mark.slow

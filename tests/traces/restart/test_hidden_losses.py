@@ -108,6 +108,56 @@ def test_a_gap_that_all_disks_share_is_no_pass(has_digests, tmp_path):
     assert [each.resumes_at for each in outcome.recoveries] == second[:1] * 3
 
 
+def write_lost_znode(folder, has_digests, *, is_purged):
+    """All servers have lost /lost and a write to /a, and have gone on. Return the files of a disk from before that."""
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/lost")
+    stale = {"/a": leader.tree["/a"]}
+    first += [leader.commit(leader.set_data("/a", b"new")), *create_nodes(leader, "/b")]
+    old = folder.with_name("old")
+    leader.write_snapshot(old, first[-2])
+    leader.write_log(old, first[-1:])
+    leader.tree = leader.trees[first[-1]] = without(leader.tree, "/lost") | stale
+    later = [] if is_purged else create_nodes(leader, "/c")
+    leader.start_epoch((first + later)[-1])
+    second = [*create_nodes(leader, "/d", "/gone"), leader.commit(leader.delete("/gone"))]
+    write_parts(folder, leader, *[(second[-1], first[-1:] + later, second)] * 3)
+    return old / "version-2"
+
+
+@both
+@pytest.mark.parametrize("place", ["version-2", "version-2.bak"])
+@pytest.mark.parametrize("is_purged", [False, True])
+def test_a_znode_that_only_an_older_disk_or_copy_has_needs_a_choice(place, is_purged, has_digests, tmp_path):
+    old = write_lost_znode(folder := tmp_path / "r", has_digests, is_purged=is_purged)
+    shutil.rmtree(target := folder / "s2" / place, ignore_errors=True)
+    old.rename(target)
+    result = check(folder)
+    assert (result.verdict == "holds", result.plan.procedure) == (False, None)
+    assert any("/lost" in each.loss.paths + each.loss.extra_paths for each in result.plan.choices)
+
+
+def test_an_older_snapshot_of_a_damaged_tree_is_compared_with_the_other_logs(tmp_path):
+    """Servers 1 and 3 skipped the create of /lost, which server 2 has logged. That one has lost its snapshots."""
+    first = create_nodes(leader := Leader(), "/a", "/lost", "/b")
+    leader.tree = leader.trees[first[-1]] = without(leader.tree, "/lost")
+    later = create_nodes(leader, "/c", "/d")
+    skipping = (later[-1], [first[0], first[-1], *later])
+    write_parts(tmp_path, leader, skipping, (0, first), skipping)
+    (tmp_path / "s2/version-2/snapshot.0").unlink()
+    leader.write_snapshot(tmp_path / "s1", first[-1])
+    plan = check(tmp_path).plan
+    assert plan.procedure is None
+    assert any("/lost" in each.loss.paths for each in plan.choices)
+
+
+def test_no_history_served_last_if_only_a_probe_shows_the_last_epoch(tmp_path):
+    written = create_nodes(leader := Leader(), "/a", "/b", "/tail")
+    write_parts(tmp_path, leader, (0, written[:2]), (0, written[:2]), (0, written))
+    probe(tmp_path, 0x400000000, "srvr-before.txt", s1="leader")
+    probe(tmp_path, 0, s1=None)
+    assert [each.served_last for each in check(tmp_path).plan.choices] == [False, False]
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]

@@ -109,7 +109,7 @@ MUTANTS = {
     "a history is not named": (
         "two histories",
         _Planner._describe_loss,
-        "bool(rivals) or any(map(self._ensemble.list_rivals, starting))",
+        "has_fork or bool(rivals) or any(map(self._ensemble.list_rivals, starting))",
         "False",
         "tree of a disk",
     ),

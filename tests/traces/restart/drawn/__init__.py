@@ -4,6 +4,7 @@ It needs no servers. It generates disks and backups from a seed, and runs the co
 also interrupts one plan, and asks for a new one. `--keep FOLDER` saves the files of a seed. Some histories have a lost
 disk that rejoined, a restore followed by a start, a discarded tail, or folders from before a reset, whose zxids repeat.
 Some disks have fuzzy snapshots, or a wrong tree that a leader sent by SNAP, and some lack digests or transaction logs.
+Some have lost their snapshots, or have a torn one.
 
 The oracle knows the drawn history and its acknowledged writes. It reads the files without zabcheck, elects a leader for
 each permitted start order, and demands the following:

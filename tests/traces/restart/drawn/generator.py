@@ -115,14 +115,18 @@ def restore_and_start(truth):
     write_or_idle(truth, start(truth, members))
 
 
-def draw_ensemble(random, hosts, second=None, third=None):
+def draw_ensemble(random, hosts, second=None, third=None, fourth=None):
     """Write the servers' folders, and return the ground truth.
 
-    FEATURES use the ``second`` random sequence and INCIDENTS the ``third``, so that a seed keeps its history.
+    FEATURES use the ``second`` random sequence, INCIDENTS the ``third``, and the damage to snapshots the ``fourth``, so
+    that a seed keeps its history.
     """
     size = 5 if random.random() < 0.12 else 3
     truth = Ensemble(third, size, second, draw_names(FEATURES, second))
-    writer, incidents = Writer(truth, is_split=random.random() < 0.4), draw_names(INCIDENTS, third)
+    writer, incidents = (
+        Writer(truth, is_split=random.random() < 0.4, fourth=fourth),
+        draw_names(INCIDENTS, third),
+    )
     if "earlier life" in incidents:
         run_earlier_life(truth)
     truth.random = random

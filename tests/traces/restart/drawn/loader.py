@@ -21,7 +21,7 @@ def read_snapshot(content):
         tree[path] = read_buffer(stream)
         if len(stream.read(STAT_SIZE)) < STAT_SIZE:
             return None
-    return tree
+    return tree if stream.read() else None  # a checksum follows
 
 
 def replay(tree, records):
@@ -95,11 +95,11 @@ def load_disks(truth, hosts):
 
 
 def load_copies(truth, hosts):
-    """Yield the folders that were set aside, and moved logs with the rest of their disk if that has their history."""
+    """Yield the folders that were set aside, and moved logs with the rest of their disk if they continue it."""
     for home in sorted(hosts.iterdir()):
         for name in sorted({path.name for path in home.glob("**/version-2.*") if ".new" not in path.name}):
             yield Replica(truth, home.glob(f"**/{name}/*"), home.glob(f"**/{name}"))
         if moved := list(home.glob("backup/version-2/*")):
             rest = [path for path in list_disk_files(home) if path.stem != "log"]
             logs, whole = (Replica(truth, paths, [moved[0].parent]) for paths in (moved, moved + rest))
-            yield whole if logs.head in whole.history else logs
+            yield whole if whole.head == logs.head and whole.snapshot in {ORIGIN, *logs.history} else logs

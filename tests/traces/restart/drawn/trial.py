@@ -67,10 +67,11 @@ def has_data(recording):
 
 
 class Trial:
-    def __init__(self, seed, folder, *, has_features=True, has_incidents=True):
+    def __init__(self, seed, folder, *, has_features=True, has_incidents=True, damages_snapshots=True):
         self.random, self.folder = Random(seed), folder
         self.second = Random(f"features {seed}") if has_features else None
         self.third = Random(f"incidents {seed}") if has_incidents else None
+        self.fourth = Random(f"snapshots {seed}") if damages_snapshots else None
         self.chooser = Random(f"choices {seed}")
         self.answers, self.faults, self.events = [], [], []
         for name, script in SHIMS.items():
@@ -213,7 +214,9 @@ class Trial:
             any(self.perform(hosts, *each) for each in operations[count:])
 
     def run(self):
-        truth = draw_ensemble(self.random, hosts := self.folder / "first", self.second, self.third)
+        truth = draw_ensemble(
+            self.random, hosts := self.folder / "first", self.second, self.third, self.fourth
+        )
         self.events, self.answers = truth.events, [f"{len(truth.disks)} voters", *truth.features]
         plan = self.ask("first", hosts, oracle := Oracle(truth, hosts))
         procedures = filter(None, [plan, plan.get("alternative"), *plan["choices"]])

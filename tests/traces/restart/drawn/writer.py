@@ -11,9 +11,21 @@ DAMAGE = ("wipe", "restore", "old copy", "moved logs", "empty log", "torn log", 
 BACKUP = "version-2.bak"
 
 
+def damage_snapshots(files, random):
+    """Delete the newest snapshot or all of them, or cut the newest short. Return what happened."""
+    names = [name for name in files if name.startswith("snapshot.")]
+    damage = random.choice(["loses its last snapshot", "loses all snapshots", "torn snapshot"])
+    if damage == "torn snapshot":
+        files[names[-1]] = files[names[-1]][: random.randrange(len(files[names[-1]]) // 2)]
+    else:
+        for name in names if damage == "loses all snapshots" else names[-1:]:
+            del files[name]
+    return damage
+
+
 class Writer:
-    def __init__(self, truth, *, is_split=False):
-        self.truth, self.is_split = truth, is_split
+    def __init__(self, truth, *, is_split=False, fourth=None):
+        self.truth, self.is_split, self.fourth = truth, is_split, fourth
         self.lags = {}  # by snapshot: the number of transactions that may enter it
 
     def build_tree(self, txn, is_wrong):
@@ -75,6 +87,8 @@ class Writer:
         elif "lost logs" in self.truth.features and logs[1:] and self.truth.second.random() < 0.7:
             del files[lost := self.truth.second.choice(logs[:-1][-2:])]
             damage = f"loses {lost}"
+        elif self.fourth and self.fourth.random() < 0.5:
+            damage = damage_snapshots(files, self.fourth)
         if damage:
             self.truth.events.append(f"{sid}: {damage}")
 
