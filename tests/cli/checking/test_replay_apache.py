@@ -138,20 +138,25 @@ def test_a_server_with_work_that_the_model_lacks_diverges(tmp_path: Path, monkey
     assert result.divergence.kind is DivergenceKind.NOT_IDLE
 
 
-@pytest.mark.long_except("stale_sync_mode-3.9.6-DivergenceKind.LAST_PROCESSED_ZXID")
+@pytest.mark.long_except("stale_sync_mode-3.9.6-kinds1")
 @pytest.mark.parametrize(
-    ("build_run", "release", "kind"),
+    ("build_run", "release", "kinds"),
     [
-        (runs.observer_misses_reconfig, "3.9.6", DivergenceKind.QUEUED_PACKETS),
-        (runs.stale_sync_mode, "3.9.6", DivergenceKind.LAST_PROCESSED_ZXID),
-        (runs.replace_log_file, "3.9.6", DivergenceKind.LOG_RECORDS),
-        (runs.former_observer_leads, "3.8.6", DivergenceKind.WRONG_PACKETS),
-        (runs.close_before_deferred_acks, "3.8.6", DivergenceKind.BREAKPOINT_NOT_REACHED),
+        # The observer closes its connection. If the comparison precedes that, the next step of the observer stalls.
+        (
+            runs.observer_misses_reconfig,
+            "3.9.6",
+            {DivergenceKind.QUEUED_PACKETS, DivergenceKind.SYNC_STALLED},
+        ),
+        (runs.stale_sync_mode, "3.9.6", {DivergenceKind.LAST_PROCESSED_ZXID}),
+        (runs.replace_log_file, "3.9.6", {DivergenceKind.LOG_RECORDS}),
+        (runs.former_observer_leads, "3.8.6", {DivergenceKind.WRONG_PACKETS}),
+        (runs.close_before_deferred_acks, "3.8.6", {DivergenceKind.BREAKPOINT_NOT_REACHED}),
     ],
 )
-def test_servers_diverge_in_each_known_deviation(build_run, release: str, kind, tmp_path: Path) -> None:
+def test_servers_diverge_in_each_known_deviation(build_run, release: str, kinds, tmp_path: Path) -> None:
     result = replay_run(build_run(release), release, tmp_path)
-    assert result.divergence.kind is kind
+    assert result.divergence.kind in kinds
     assert "known deviation" in result.difference
 
 

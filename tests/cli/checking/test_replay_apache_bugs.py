@@ -24,7 +24,9 @@ pytestmark = pytest.mark.servers
 ROWS = [
     ("trunc-of-committed", "--property P1s --crashes 2", "3.8.0, 3.9.6", None, None),
     ("ZOOKEEPER-1549", "--property P2 --crashes 2", "3.8.0, 3.9.6", None, None),
-    ("ZOOKEEPER-5094", "--property MemDisk --crashes 2", "3.8.0, 3.9.6", None, None),
+    # This run has a TRUNC, after which the two releases have different entries in committedLog.
+    ("ZOOKEEPER-5094", "--property MemDisk --crashes 2", "3.9.6", None, None),
+    ("ZOOKEEPER-5094 in 3.8", "--release 3.8.0 --property MemDisk --crashes 2", "3.8.0", None, None),
     ("ZOOKEEPER-4643", "--bug ZOOKEEPER-4643", "3.8.0", "3.9.6", "learner_continue_sync"),
     (
         "ZOOKEEPER-4646",

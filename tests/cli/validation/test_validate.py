@@ -230,12 +230,21 @@ def test_limit_makes_verdict_inconclusive(zabcheck, conforming: Path, golden_out
     [
         "zabcheck.traces.validate:<module>",
         pytest.param("zabcheck.traces.ingest.opening:open_recording", marks=pytest.mark.long),
-        pytest.param("zabcheck.traces.validate:validate_recording", marks=pytest.mark.long),
     ],
 )
 def test_interrupt_before_reading_aborts(conforming, point):
     process = run_interrupted(point, "validate", conforming)
     assert (process.returncode, process.stdout, process.stderr) == (3, "", "zabcheck: interrupted\n")
+
+
+@pytest.mark.slow
+def test_interrupt_after_opening_is_inconclusive(conforming):
+    """Opening a recording reads the last line of each file, so reading has begun."""
+    process = run_interrupted(
+        "zabcheck.traces.validate:validate_recording", "validate", conforming, "--json", "-"
+    )
+    result = json.loads(process.stdout)
+    assert (process.returncode, result["verdict"], result["reason"]) == (3, "inconclusive", "interrupted")
 
 
 @pytest.mark.slow

@@ -54,7 +54,9 @@ class Case:
 
 
 CASES = [
-    Case("ZOOKEEPER-335", "Leadership2", seen="EpochsMonotone"),
+    # Two runs are equally short. In this revision's, one server leads the epoch twice, which its own log shows.
+    Case("ZOOKEEPER-335", "Leadership2", seen="EpochsMonotone", more=(("revision", 5),)),
+    Case("ZOOKEEPER-335", "Leadership2"),
     Case("ZOOKEEPER-790", "Leadership2", seen="VoteTruth"),
     Case("ZOOKEEPER-962", "ProposalConsistent"),
     Case("ZOOKEEPER-975", "DecisionSupport", seen="DecisionSupport"),
