@@ -4,6 +4,7 @@ import json
 import shutil
 import struct
 import zlib
+from collections import Counter
 from pathlib import Path
 from random import Random
 from zipfile import ZipFile
@@ -228,7 +229,9 @@ def test_locates_the_lost_commit_of_a_replayed_counterexample(bug, tmp_path: Pat
     run = make_violating_run(Fault(bug, "P1s"), 0)
     replay_in_process(run.evaluator, run.path, run.states, tmp_path / "recording")
     outcome = validate(tmp_path / "recording")
-    assert (
-        list_located(outcome) == {entry for entry in scan_logs(tmp_path) if entry[2] == 0x200000001} != set()
-    )
+    records = scan_logs(tmp_path)
+    # A later proposal counts as committed if two of the three servers have logged it.
+    counts = Counter(zxid for _, _, zxid in records if zxid >> 32 == 2)
+    lost = {0x200000001, *(zxid for zxid, count in counts.items() if count >= 2)}
+    assert list_located(outcome) == {entry for entry in records if entry[2] in lost} != set()
     assert "lost" in [moment.status for moment in outcome.followed.moments]

@@ -84,7 +84,7 @@ def judge_complete(run: Run, outcome: Outcome, guarantee: str | None) -> Iterato
             yield f"{outcome.status} instead of data loss"
     elif outcome.status in FAILED or outcome.findings:
         yield f"{outcome.status}: {[finding.observed for finding in outcome.findings]}"
-    elif run.carries_commit and verdicts["P1s"] != "holds":
+    elif run.shows_survival and verdicts["P1s"] != "holds":
         yield f"P1s is {verdicts['P1s']}"
 
 

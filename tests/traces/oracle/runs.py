@@ -108,6 +108,16 @@ class Run:
         first, *later = ((each.established_epoch, bool(each.committed.value)) for each in ghosts)
         return any(epoch > first[0] and has_commit and epoch < later[-1][0] for epoch, has_commit in later)
 
+    @cached_property
+    def shows_survival(self) -> bool:
+        """Whether it carries a commit, and does not end while an observer of the last epoch has yet to write one."""
+        end = self.evaluator.load_proxy(self.states[-1])
+        scope = self.evaluator.scope
+        observers = (end.servers[sid] for sid in scope.sids if sid not in scope.voters)
+        joined = [each for each in observers if each.current_epoch == end.ghosts.established_epoch]
+        is_written = all(each.disk.has(txn.zxid) for each in joined for txn in end.ghosts.committed.value)
+        return self.carries_commit and is_written
+
     def has_stored(self, sid: int, zxid: Zxid) -> bool:
         """Return whether a transaction is on a server's disk in some state."""
         return any(self.evaluator.load_proxy(state).servers[sid].disk.has(zxid) for state in self.states)

@@ -87,7 +87,7 @@ def test_a_server_restarts_from_a_log_that_is_out_of_order(tmp_path):
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)
 def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
     runs = (make_correct_run(scope, seed) for seed in range(100))
-    assert list_disagreements(next(run for run in runs if run.carries_commit), tmp_path) == []
+    assert list_disagreements(next(run for run in runs if run.shows_survival), tmp_path) == []
 
 
 @pytest.mark.slow
