@@ -156,13 +156,16 @@ def _skips_write_of_own_snapshot(change: _EpochChange) -> bool:
 
 
 def _has_lost_received_snapshot(change: _EpochChange) -> bool:
-    """Return whether a snapshot is invalid, and another server begins the epoch after a different transaction.
+    """Return whether a snapshot is invalid, and another server or a version shows another start of the epoch.
 
     A log lacks what a SNAP delivered, and keeps the proposals that it superseded, so that end may be later or earlier.
     """
     # A zxid with counter 0 only names a snapshot, and does not show which transaction was the last.
     has_other_end = any(get_counter(end) for end in change.other_ends - {change.before})
-    return change.has_invalid_snapshot and has_other_end
+    if not change.has_invalid_snapshot:
+        return False
+    is_verified = change.is_verified_by_digest
+    return has_other_end or (not is_verified and repeats_version(change.disk, change.before, change.after))
 
 
 def _starts_from_empty_tree(change: _EpochChange) -> bool:
@@ -261,7 +264,10 @@ def repeats_version(disk: Disk, before: int, after: int) -> bool:
 
 
 def _list_version_steps(disk: Disk, before: int, after: int) -> Iterator[int]:
-    """Yield the amount by which the first write to each znode from ``after`` on advances its counter at ``before``."""
+    """Yield the amount by which the first write to each znode from ``after`` on advances its counter at ``before``.
+
+    A write to a missing znode advances nothing.
+    """
     with suppress(UnreadableError):
         earlier = TreeInput(disk.snapshot, clip_runs(disk.runs, disk.snapshot_zxid + 1, before))
         tree, changed = build_trees(earlier)[0].tree.packed, set[str]()
@@ -269,10 +275,10 @@ def _list_version_steps(disk: Disk, before: int, after: int) -> Iterator[int]:
         for _, payload in islice(records, MAX_COMPARED_RECORDS):
             for part in decode_txn(payload, "a transaction").effective_operations:
                 path, field, value = _get_counter_update(part)
-                if field and path in tree and path not in changed:
-                    stat = unpack_node(tree[path]).stat
-                    if stat.czxid <= before:
-                        yield value - getattr(stat, field)
+                if field and path not in changed:
+                    stat = unpack_node(tree[path]).stat if path in tree else None
+                    if stat is None or stat.czxid <= before:
+                        yield value - getattr(stat, field) if stat else 0
                 changed.update(list_changed_paths([part]), [path])
 
 

@@ -12,7 +12,7 @@ from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
 from zabcheck.traces.disks.forks import find_fork, have_different_records, share_record
 from zabcheck.traces.disks.gaps import find_end_by_digest, list_epoch_changes, mark_gap, repeats_version
-from zabcheck.traces.disks.replay_plan import find_links, select_epoch_links
+from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.results.restart import DiskKind
@@ -42,14 +42,6 @@ class LogChain:
             (link for disk in self._disks for link in disk.all_links),
             (run for run, _ in self._runs),
         ) | select_epoch_links(base.links, base.runs)
-        # A disk without a snapshot has no links, but its logs show the order of their records.
-        own = [
-            each
-            for each in find_links(holder.runs, [0], {})
-            if each.before and not holder.snapshot and each.after != holder.recovery.resumes_at
-        ]
-        self._logged = {link[:2] for link in (*own, *(link for disk in self._disks for link in disk.links))}
-        links = select_epoch_links(own, holder.runs) | links
         self._before = {1: 0, FIRST_ZXID: 0} | {link.after: link.before for link in links.values()}
         if link := base.last_link:
             self._before[link.after] = link.before
@@ -112,6 +104,7 @@ class LogChain:
         disk = reader.read_repaired(holder.server, [snapshot, *logs, *holder.epoch_files], DiskKind.COPIED)
         if (
             not disk.is_sound
+            or has_false_link(disk, self._disks)
             or not all(self._is_confirmed(disk, *change) for change in list_epoch_changes(disk))
             or mark_gap(disk, self._disks) is not disk
         ):
@@ -121,23 +114,19 @@ class LogChain:
         return replace(disk, cut=torn, cuts=cuts, is_combined=True)
 
     def _is_confirmed(self, disk: Disk, before: int, after: int) -> bool:
-        """Return whether an epoch is known to continue the transaction that ``disk`` puts before it.
+        """Return whether something besides the zxids puts ``before`` at the start of an epoch.
 
         An idle disk shows where an epoch of that number began, but a restored quorum may have used the number again.
         """
-        if (before, after) in self._logged:
+        holder = self._holder
+        if is_replayed(before, after, self._disks) or after in disk.digests.verified_epoch_starts:
             return True
-        # Even a digest does not overrule a sound disk, because a transaction that changes no znode fits any digest.
-        trusted = (each for each in self._disks if each.is_sound and not each.mismatch)
-        if any(link.after == after for each in trusted for link in each.links):
-            return False
-        if after in disk.digests.verified_epoch_starts:
-            return True
-        if repeats_version(disk, before, after):
-            return False
-        if self._holder.snapshot_zxid >= after:
-            return not disk.mismatch and self._holder.build_tree().items() <= disk.build_tree().items()
-        return any(each.last_link and each.last_link[:2] == (before, after) for each in self._disks)
+        if holder.snapshot_zxid >= after:
+            return holder.build_tree().items() <= disk.build_tree().items()
+        # A disk without a snapshot has no links. `Fates` allows for a SNAP between its records.
+        is_own_order = not holder.snapshot and (before, after) in list_epoch_changes(holder)
+        idle_ends = (each.last_link[:2] for each in self._disks if each.last_link)
+        return (is_own_order and after != holder.recovery.resumes_at) or (before, after) in idle_ends
 
     def _cut_log(self, end: LogSegment) -> tuple[Source, tuple[str, int] | None]:
         """Return a log without the records after a segment, and the cut that gives it from the supplied file."""
@@ -159,6 +148,32 @@ def _cut_after(run: LogRun, zxid: int) -> tuple[Source, tuple[str, int]]:
     size = offset + RECORD_PREFIX.size + len(payload) + 1  # a record ends with a marker byte
     with log.open() as stream:
         return source_from_bytes(log.name, stream.read(size)), (log.basename, size)
+
+
+def is_replayed(before: int, after: int, disks: Iterable[Disk]) -> bool:
+    """Return whether the files of one server put two transactions in this order."""
+    return any(link[:2] == (before, after) for disk in disks if not disk.is_combined for link in disk.links)
+
+
+def has_false_link(combined: Disk, disks: Sequence[Disk]) -> bool:
+    """Return whether an epoch follows other transactions than on any of the disks, and the evidence is against that.
+
+    A leader that has lost znodes also causes a digest mismatch, but nothing tells that from a false link.
+    """
+    # A sound disk overrules a digest, because a transaction that changes no znode fits any digest.
+    trusted = [
+        disk
+        for disk in disks
+        if disk.is_sound and not (disk.is_combined or disk.mismatch or have_different_records(disk, combined))
+    ]
+
+    def is_false(before: int, after: int) -> bool:
+        if any(link.after == after for disk in trusted for link in disk.links):
+            return True
+        is_verified = after in combined.digests.verified_epoch_starts
+        return not is_verified and (combined.mismatch is not None or repeats_version(combined, before, after))
+
+    return any(is_false(*each) for each in list_epoch_changes(combined) if not is_replayed(*each, disks))
 
 
 def combine(reader: DiskReader, holder: Disk, base: Disk, others: Sequence[Disk]) -> Disk | None:

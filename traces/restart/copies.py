@@ -19,6 +19,7 @@ from zabcheck.traces.disks.unlinked import (
     list_undeleted_znodes,
 )
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.restart.combined import has_false_link
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import DiskKind
 
@@ -36,7 +37,7 @@ def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str
     for sid in sorted(found.keys() & reader.recording.layouts.keys()):
         own = dict(_read_folders(reader, found[sid]))
         parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
-        if parts and (whole := _put_back(reader, found[sid], parts)):
+        if parts and (whole := _put_back(reader, found[sid], parts, [*found.values()])):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
                 shows_later_epoch = part.accepted_epoch > whole.accepted_epoch
                 own[whole] = own[part] if shows_later_epoch else own.pop(part)
@@ -61,7 +62,7 @@ def _read_folders(reader: DiskReader, disk: Disk) -> Iterator[tuple[Disk, str]]:
             yield copy, folder
 
 
-def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | None:
+def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk], others: Sequence[Disk]) -> Disk | None:
     """Return the disk with the logs or snapshots that were moved out of it, unless its server has run without them."""
     logged = max((run.last for each in (disk, *parts) for run in each.runs), default=0)
     reached = [each for each in (disk, *parts) if (each.snapshot_end or each.covered_zxid) <= logged]
@@ -76,7 +77,7 @@ def _put_back(reader: DiskReader, disk: Disk, parts: Sequence[Disk]) -> Disk | N
     for base in sorted(bases, key=lambda each: -each.snapshot_zxid):
         snapshots = (file for _, file in sort_by_zxid(base.files, "snapshot"))
         whole = reader.read_repaired(disk.server, [*snapshots, *pooled.files], DiskKind.RESTORED)
-        if whole.is_sound and find_fork(whole, whole) is None:
+        if whole.is_sound and find_fork(whole, whole) is None and not has_false_link(whole, others):
             return replace(whole, is_combined=True)
     return None
 

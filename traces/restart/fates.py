@@ -7,7 +7,8 @@ lost disk can leave the same ones.
 Suppose that only server 3 has the last transactions of epoch 1. The plan keeps them if no server has joined a later
 epoch. It is a choice if another server has joined epoch 2 without them, or if epoch 2 has purged the logs that show
 where it began and its tree has no write from the end of epoch 1. It is also a choice if only a copy has them, because
-the restore may be deliberate. Records that a SNAP superseded do not count.
+the restore may be deliberate. Records that a SNAP superseded do not count. If its snapshot may be missing, only a
+digest or a commit shows that they were not superseded.
 """
 
 from __future__ import annotations
@@ -78,11 +79,22 @@ class Fates:
         )
         return not (lacks_all_of_a_fate or disk.current_epoch > better.current_epoch)
 
+    def _may_be_superseded(self, txn: Txn, span: Span | ZxidRange, disk: Disk) -> bool:
+        """Return whether only the order of a disk's records suggests that its later epoch has a transaction."""
+        if get_epoch(disk.last_zxid) <= get_epoch(span.last) or not disk.may_have_superseded_records:
+            return False
+        holders = (each for each in self._histories if txn in self._histories[each])
+        is_verified = any(
+            start > span.last for each in holders for start in each.digests.verified_epoch_starts
+        )
+        return span.last > disk.covered_zxid and not is_verified
+
     def _decide(self, txn: Txn, span: Span | ZxidRange) -> Fate:
         ensemble = self._ensemble
         members, epochs = ensemble.recording.members, ensemble.epochs
         holders = [disk for disk in self._at_stake if txn in self._histories[disk]]
-        epoch = max((disk.current_epoch for disk in holders), default=0)
+        carriers = [disk for disk in holders if not self._may_be_superseded(txn, span, disk)]
+        epoch = max((disk.current_epoch for disk in carriers), default=get_epoch(span.last))
         witnesses = [
             disk
             for disk in self._at_stake
@@ -98,11 +110,11 @@ class Fates:
             return Fate.OMITTED
         if all(disk in ensemble.copies.folders for disk in holders):
             return Fate.ONLY_IN_COPY
-        joined = max(map(ensemble.copies.find_joined_epoch, holders))
+        joined = max(map(ensemble.copies.find_joined_epoch, carriers), default=epoch)
         if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= joined:
             return Fate.KEPT
         # The history of the later epoch is unknown, but it began with every commit.
         is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(
-            span.first, holders, members.quorums, upgrades_sessions=members.upgrades_sessions
+            span.first, carriers, members.quorums, upgrades_sessions=members.upgrades_sessions
         )
         return Fate.KEPT if is_committed else Fate.OMITTED

@@ -200,6 +200,7 @@ class HistoryComparer:
                     changed |= dict.fromkeys(paths)
                 else:
                     doubtful |= dict.fromkeys(paths)
+                    writes.is_complete &= txn.zxid <= confirmed
         written = [path for path, stat in sorted(own.items()) if stat.mzxid in part and path not in changed]
         unlogged = [path for path in written if own[path].mzxid > confirmed and is_lacking(own[path].mzxid)]
         missed = self._list_missed_znodes(holder, other, own, others) if are_rivals else ()

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.formats.zxids import get_epoch
+from zabcheck.formats.zxids import FIRST_ZXID, get_epoch
 from zabcheck.traces.disks.forks import have_different_records
 from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.restart.replay import Hosts, RejectedPlanError, require
@@ -43,6 +43,10 @@ def check_plan(
     except RejectedPlanError as error:
         return str(error)
     return ""
+
+
+def _find_link(disk: Disk, zxid: int) -> tuple[int, int] | None:
+    return next((link[:2] for link in disk.links if link.after == zxid > FIRST_ZXID), None)
 
 
 class _Check:
@@ -110,6 +114,9 @@ class _Check:
         """Any server may lead later, so each must load a tree that all supplied data confirms."""
         wrong = {each.snapshot for each in self._supplied if each.recovery.damage} - {None}
         require(disk.is_sound and disk.snapshot not in wrong, f"start server {disk.server} with a wrong tree")
+        if (mismatch := disk.mismatch) and (link := _find_link(disk, mismatch.zxid)):
+            own = {_find_link(each, mismatch.zxid) for each in self._supplied if not each.is_combined}
+            require(link in own, f"start server {disk.server} on joined files that fail a digest")
         if not (self._plan.choices and self._loss.is_other_history):
             require(not self._ensemble.list_rivals(disk), "give up the tree of a disk without naming it")
 

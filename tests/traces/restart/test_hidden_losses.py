@@ -158,6 +158,43 @@ def test_no_history_served_last_if_only_a_probe_shows_the_last_epoch(tmp_path):
     assert [each.served_last for each in check(tmp_path).plan.choices] == [False, False]
 
 
+def write_superseded_tail(folder, has_digests, parent):
+    """Server 3 has lost its snapshots. That of a SNAP had superseded its record of /discarded."""
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/q", "/a", "/discarded")
+    leader.start_epoch(first[1])
+    second = create_nodes(leader, f"{parent}/b", f"{parent}/c")
+    write_parts(folder, leader, (0, first[:1]), (0, first[:1]), (0, first, second))
+    (folder / "s3/version-2/snapshot.0").unlink()
+
+
+@both
+@pytest.mark.parametrize("parent", ["", "/q"])
+def test_the_order_of_logs_without_a_snapshot_revives_no_write_unasked(parent, has_digests, tmp_path):
+    """Under /q, no version shows that the later epoch omits the create, and without digests nothing does."""
+    write_superseded_tail(tmp_path, has_digests, parent)
+    plan = check(tmp_path).plan
+    assert plan.procedure is None
+    longest = max(plan.choices, key=lambda each: each.steps[-1].znode_count)
+    is_joined = longest.loss.after is None
+    assert is_joined == (parent == "/q" and not has_digests)
+    assert not longest.loss.brought_back.is_count_exact
+
+
+@both
+@pytest.mark.parametrize("write", ["create", "set"])
+def test_logs_that_began_from_an_older_tree_are_not_appended_to_a_disk(write, has_digests, tmp_path):
+    """The servers ran without their log volume for a while, and the logs of that time were kept."""
+    (created,) = create_nodes(leader := Leader(has_digests=has_digests), "/a")
+    later = create_nodes(leader, "/b") if write == "create" else [leader.commit(leader.delete("/a"))]
+    folder = write_parts(tmp_path / "r", leader, *[(created, later)] * 3)
+    leader.start_epoch(created)
+    interim = leader.commit(leader.create("/b") if write == "create" else leader.set_data("/a", b"new"))
+    leader.write_log(folder / "s1/interim", [interim])
+    plan = check(folder).plan
+    assert plan.procedure is None
+    assert all(each.loss.ranges or each.loss.after for each in plan.choices)
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]

@@ -8,6 +8,7 @@ from tests.traces.restart.drawn.writer import BACKUP, DAMAGE, Writer
 # By name, the share of the seeds that have it.
 FEATURES = {"no digests": 0.25, "fuzzy snapshots": 0.4, "lost logs": 0.25, "spreading damage": 0.2}
 INCIDENTS = {"earlier life": 0.2, "discarded tail": 0.2, "lost disk": 0.25, "restore and start": 0.2}
+SUPERSEDED_SHARE = 0.15
 
 
 def draw_names(shares, random):
@@ -88,6 +89,22 @@ def discard_tail(truth):
             truth.send_snapshot(former, leader)
 
 
+def supersede_tail(truth):
+    """A SNAP supersedes the tail of a former leader, which then logs the next epoch. The others are restored."""
+    random = truth.random
+    former, *others = start(truth, truth.disks)
+    truth.broadcast([former, *others], 1)
+    backup = truth.backups[-1]
+    truth.broadcast([former], random.randint(1, 3))
+    others = start(truth, others)
+    # Only a snapshot with a later zxid keeps a restart from replaying the tail.
+    truth.broadcast(others, 1)
+    others = start(truth, others)
+    truth.send_snapshot(former, truth.disks[others[0]])
+    truth.broadcast([*others, former], random.randint(1, 4))
+    restore(truth, backup, random.sample(others, random.randint(1, len(others))), keeping=[])
+
+
 def lose_disk(truth):
     """A quorum acknowledges writes. One of its servers loses its disk, and rejoins with or without the rest."""
     random = truth.random
@@ -115,11 +132,11 @@ def restore_and_start(truth):
     write_or_idle(truth, start(truth, members))
 
 
-def draw_ensemble(random, hosts, second=None, third=None, fourth=None):
+def draw_ensemble(random, hosts, second=None, third=None, fourth=None, fifth=None):
     """Write the servers' folders, and return the ground truth.
 
-    FEATURES use the ``second`` random sequence, INCIDENTS the ``third``, and the damage to snapshots the ``fourth``, so
-    that a seed keeps its history.
+    FEATURES use the ``second`` random sequence, INCIDENTS the ``third``, the damage to snapshots the ``fourth`` and
+    `supersede_tail` the ``fifth``, so that a seed keeps its history.
     """
     size = 5 if random.random() < 0.12 else 3
     truth = Ensemble(third, size, second, draw_names(FEATURES, second))
@@ -138,6 +155,9 @@ def draw_ensemble(random, hosts, second=None, third=None, fourth=None):
         lose_disk(truth)
     if "restore and start" in incidents:
         restore_and_start(truth)
+    if fifth and fifth.random() < SUPERSEDED_SHARE:
+        truth.random = fifth
+        supersede_tail(truth)
     if incidents and third.random() < 0.15:
         truth.events.append("purge")
         for disk in truth.disks.values():

@@ -32,7 +32,7 @@ class LossLines:
         if not self.loss["is_other_history"]:
             yield from report("unnamed loss", exclude(lost, self.loss["ranges"]))
         # A history also has the transactions of a lost log, which nobody has supplied.
-        possible = unite(each.history for each in self.oracle.images) - self.leader.loaded
+        possible = unite(each.history | each.loaded for each in self.oracle.images) - self.leader.loaded
         # The line names a delete that no log has as a znode that another tree lacks.
         extra = self.loss.get("extra_paths", ())
         named = {txn for txn in lost - self.oracle.logged if self.truth.paths.get(txn) in extra}
@@ -97,7 +97,7 @@ class LossLines:
         for copy in self.oracle.copies:
             name = min(copy.folders).relative_to(recording)
             if not copy.folders & named:
-                yield from report(f"unnamed copy: {name}", copy.loaded - self.kept)
+                yield from report(f"unnamed copy: {name}", (copy.loaded & self.oracle.supplied) - self.kept)
             elif (
                 copy.history <= self.kept
                 and not self.list_seemingly_omitted(copy)

@@ -38,7 +38,8 @@ class Oracle:
         self.disks, self.copies = load_disks(truth, recording), list(load_copies(truth, recording))
         self.images = images = [*self.disks.values(), *self.copies]
         self.epoch = max(each.epoch for each in images)
-        self.supplied = unite(each.loaded for each in images)
+        # A server that has lost the snapshot of a SNAP loads the records that it superseded, which do not count.
+        self.supplied = unite(each.loaded & each.history for each in images)
         self.on_disks = unite(each.loaded for each in self.disks.values())
         self.logged = unite(each.logged for each in images)
         # A damaged epoch file may hide a later epoch, whose history is then unknown.

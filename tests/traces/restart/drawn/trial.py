@@ -72,6 +72,7 @@ class Trial:
         self.second = Random(f"features {seed}") if has_features else None
         self.third = Random(f"incidents {seed}") if has_incidents else None
         self.fourth = Random(f"snapshots {seed}") if damages_snapshots else None
+        self.fifth = Random(f"superseded {seed}") if damages_snapshots else None
         self.chooser = Random(f"choices {seed}")
         self.answers, self.faults, self.events = [], [], []
         for name, script in SHIMS.items():
@@ -215,7 +216,7 @@ class Trial:
 
     def run(self):
         truth = draw_ensemble(
-            self.random, hosts := self.folder / "first", self.second, self.third, self.fourth
+            self.random, hosts := self.folder / "first", self.second, self.third, self.fourth, self.fifth
         )
         self.events, self.answers = truth.events, [f"{len(truth.disks)} voters", *truth.features]
         plan = self.ask("first", hosts, oracle := Oracle(truth, hosts))
