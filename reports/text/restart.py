@@ -67,7 +67,7 @@ _DOUBTS = {
     ),
     DoubtKind.DUPLICATE_LOG: (
         "ZooKeeper may replay {detail} in place of another log with that zxid",
-        "on the server, move the file with exactly that name out of version-2, keep it, and copy again",
+        "on the server, move exactly that file to a new folder version-2.extra beside version-2, and copy again",
     ),
     DoubtKind.ORACLE: ("the ensemble sets oraclePath, which is not modeled", ""),
     DoubtKind.UNMODELED_SETTING: (

@@ -151,13 +151,6 @@ class Disk:
         )
 
     @property
-    def may_have_superseded_records(self) -> bool:
-        """Whether the snapshot of a SNAP may be missing, so that an epoch need not continue the records before it."""
-        finished = (each.event for each in self.directory.snapshots if not each.name.endswith(".tmp"))
-        skips_snapshot = any(not each.valid and each.zxid > self.snapshot_zxid for each in finished)
-        return self.is_combined or skips_snapshot or not (self.snapshot or self.is_sound)
-
-    @property
     def snapshot(self) -> Source | None:
         return next((file for file in self.files if file.basename == self.snapshot_name), None)
 

@@ -291,6 +291,22 @@ def _get_counter_update(operation: TxnBody | None) -> tuple[str, str, int]:
     )
 
 
+def may_have_superseded_records(disk: Disk) -> bool:
+    """Return whether the snapshot of a SNAP may be missing, so that an epoch may omit the records before it."""
+    if disk.is_combined or not (disk.snapshot or disk.is_sound):
+        return True
+    return any(
+        _EpochChange(disk, before, after, ()).has_invalid_snapshot or is_contradicted(disk, before, after)
+        for before, after in list_epoch_changes(disk)
+    )
+
+
+def is_contradicted(disk: Disk, before: int, after: int) -> bool:
+    """Return whether a digest or a version is against the start of an epoch. A leader's lost znodes also cause that."""
+    is_verified = after in disk.digests.verified_epoch_starts
+    return not is_verified and (disk.mismatch is not None or repeats_version(disk, before, after))
+
+
 def may_fill_gap(other: Disk, disk: Disk) -> bool:
     """Return whether another disk has transactions that this one skips. Without digests, they may be discarded ones."""
     return any(_ends_epoch_later(other.all_links, *change) for change in list_epoch_changes(disk))

@@ -51,7 +51,9 @@ class ChoiceDescriber:
             each.current_epoch > kept.current_epoch and not each.is_whole for each in self._ensemble.supplied
         ):
             brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
-        if choice.loss.revived and any(each.may_have_superseded_records for each in self._ensemble.at_stake):
+        if choice.loss.revived and any(
+            map(self._ensemble.may_have_superseded_records, self._ensemble.at_stake)
+        ):
             brought_back.is_complete = False
         rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()

@@ -11,7 +11,7 @@ from zabcheck.formats.disk.transaction_log import RECORD_PREFIX, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start, get_counter
 from zabcheck.traces.disks.forks import find_fork, have_different_records, share_record
-from zabcheck.traces.disks.gaps import find_end_by_digest, list_epoch_changes, mark_gap, repeats_version
+from zabcheck.traces.disks.gaps import find_end_by_digest, is_contradicted, list_epoch_changes, mark_gap
 from zabcheck.traces.disks.replay_plan import select_epoch_links
 from zabcheck.traces.disks.wrong_replicas import has_zxid_between, list_written_zxids
 from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -156,10 +156,7 @@ def is_replayed(before: int, after: int, disks: Iterable[Disk]) -> bool:
 
 
 def has_false_link(combined: Disk, disks: Sequence[Disk]) -> bool:
-    """Return whether an epoch follows other transactions than on any of the disks, and the evidence is against that.
-
-    A leader that has lost znodes also causes a digest mismatch, but nothing tells that from a false link.
-    """
+    """Return whether an epoch follows other transactions than on any of the disks, and the evidence is against that."""
     # A sound disk overrules a digest, because a transaction that changes no znode fits any digest.
     trusted = [
         disk
@@ -168,10 +165,8 @@ def has_false_link(combined: Disk, disks: Sequence[Disk]) -> bool:
     ]
 
     def is_false(before: int, after: int) -> bool:
-        if any(link.after == after for disk in trusted for link in disk.links):
-            return True
-        is_verified = after in combined.digests.verified_epoch_starts
-        return not is_verified and (combined.mismatch is not None or repeats_version(combined, before, after))
+        is_disputed = any(link.after == after for disk in trusted for link in disk.links)
+        return is_disputed or is_contradicted(combined, before, after)
 
     return any(is_false(*each) for each in list_epoch_changes(combined) if not is_replayed(*each, disks))
 

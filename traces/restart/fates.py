@@ -81,7 +81,9 @@ class Fates:
 
     def _may_be_superseded(self, txn: Txn, span: Span | ZxidRange, disk: Disk) -> bool:
         """Return whether only the order of a disk's records suggests that its later epoch has a transaction."""
-        if get_epoch(disk.last_zxid) <= get_epoch(span.last) or not disk.may_have_superseded_records:
+        if get_epoch(disk.last_zxid) <= get_epoch(
+            span.last
+        ) or not self._ensemble.may_have_superseded_records(disk):
             return False
         holders = (each for each in self._histories if txn in self._histories[each])
         is_verified = any(

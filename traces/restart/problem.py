@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cache, cached_property
 from itertools import islice, permutations, starmap
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +12,7 @@ from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.model.formatting import join_with_and
 from zabcheck.traces.disks.account import DiskReader
-from zabcheck.traces.disks.gaps import mark_gap, mark_gaps
+from zabcheck.traces.disks.gaps import mark_gap, mark_gaps, may_have_superseded_records
 from zabcheck.traces.disks.next_start import adopt_release, list_releases
 from zabcheck.traces.ingest.redaction import RedactedRecording
 from zabcheck.traces.restart.abstraction import Abstraction
@@ -126,6 +126,7 @@ class StoppedEnsemble:
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
+        self.may_have_superseded_records = cache(may_have_superseded_records)
         self._lost_creates: dict[tuple[Source | None, int], list[str]] = {}
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)

@@ -180,6 +180,15 @@ def test_the_order_of_logs_without_a_snapshot_revives_no_write_unasked(parent, h
     assert not longest.loss.brought_back.is_count_exact
 
 
+@pytest.mark.parametrize(("parent", "has_digests"), [("", True), ("", False), ("/q", True)])
+def test_a_disk_that_lost_only_the_snapshot_of_a_snap_revives_no_write_unasked(parent, has_digests, tmp_path):
+    write_superseded_tail(tmp_path, has_digests, parent)
+    shutil.copy(tmp_path / "s1/version-2/snapshot.0", tmp_path / "s3/version-2")
+    result = check(tmp_path)
+    assert (result.verdict == "holds", result.plan.procedure) == (False, None)
+    assert all(each.loss.revived or each.loss.ranges for each in result.plan.choices)
+
+
 @both
 @pytest.mark.parametrize("write", ["create", "set"])
 def test_logs_that_began_from_an_older_tree_are_not_appended_to_a_disk(write, has_digests, tmp_path):
