@@ -42,7 +42,8 @@ class ChoiceDescriber:
         given_up, brought_back = OwnWrites(), OwnWrites()
         for holder in self._holders:
             given_up.update(self._comparer.find_own_writes(holder, kept))
-        for later in (each for each in self._choices if self._does_without(each, kept)):
+        successors = [each for each in self._choices if self._does_without(each, kept)]
+        for later in successors:
             brought_back.update(self._comparer.find_own_writes(kept, later))
         if kept in self._copies and all(each in self._copies for each in self._choices):
             newest = max(self._ensemble.repaired.values(), key=lambda disk: disk.covered_or_logged_zxid)
@@ -51,9 +52,9 @@ class ChoiceDescriber:
             each.current_epoch > kept.current_epoch and not each.is_whole for each in self._ensemble.supplied
         ):
             brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
-        if choice.loss.revived and any(
-            map(self._ensemble.may_have_superseded_records, self._ensemble.at_stake)
-        ):
+        is_epoch_unknown = self._last_joined > kept.current_epoch and not successors
+        may_be_superseded = any(map(self._ensemble.may_have_superseded_records, self._ensemble.at_stake))
+        if choice.loss.revived and (is_epoch_unknown or may_be_superseded):
             brought_back.is_complete = False
         rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()

@@ -115,8 +115,8 @@ class Fates:
         joined = max(map(ensemble.copies.find_joined_epoch, carriers), default=epoch)
         if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= joined:
             return Fate.KEPT
-        # The history of the later epoch is unknown, but it began with every commit.
-        is_committed = ensemble.has_other_proof(span.first, holders, members.quorums) or shows_commit(
-            span.first, carriers, members.quorums, upgrades_sessions=members.upgrades_sessions
+        # The history of the later epoch is unknown, but it began with every commit. A range may end in proposals.
+        is_committed = ensemble.has_other_proof(span.last, holders, members.quorums) or shows_commit(
+            span.last, carriers, members.quorums, upgrades_sessions=members.upgrades_sessions
         )
         return Fate.KEPT if is_committed else Fate.OMITTED

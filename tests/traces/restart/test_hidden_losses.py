@@ -204,6 +204,25 @@ def test_logs_that_began_from_an_older_tree_are_not_appended_to_a_disk(write, ha
     assert all(each.loss.ranges or each.loss.after for each in plan.choices)
 
 
+def test_the_commits_of_the_only_disk_do_not_vouch_for_its_last_proposal(tmp_path):
+    """The other servers have served a later epoch, and have then lost their disks."""
+    leader, session = Leader(), 0x100000000000007
+    written = [
+        leader.commit((-10, (30_000).to_bytes(4)), session),
+        leader.commit(leader.create("/a"), session),
+    ]
+    write_parts(tmp_path, leader, (0,), (0,), (0, [*written, *create_nodes(leader, "/orphan")]))
+    for sid in (1, 2):
+        shutil.rmtree(tmp_path / f"s{sid}/version-2")
+    probe(tmp_path, 0x200000000, "srvr-before.txt", s1="leader")
+    probe(tmp_path, 0, s1=None)
+    plan = check(tmp_path).plan
+    assert plan.procedure is None
+    assert [(bool(each.loss.revived), each.loss.brought_back.is_count_exact) for each in plan.choices] == [
+        (True, False)
+    ]
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]
