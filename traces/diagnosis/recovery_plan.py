@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.plan import RecoveryPlan, StepKind
+from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartResult
 from zabcheck.traces.results.status import ProblemKind, Status
 
@@ -46,7 +47,10 @@ def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, D
         return False  # a new ensemble of reference servers, whose traces show whether anything was written
     unfit = find_unfit_servers(outcome, recording, disks)
     ends = {(disk.last_zxid, frozenset(disk.directory.epochs.items())) for disk in disks.values()}
-    return bool(unfit or (incident and incident.needs_help) or len(ends) > 1 or has_other_folders(recording))
+    # A disk that was not compared may have a snapshot with writes that no log has.
+    skipped = outcome.replicas.skipped if outcome.replicas else ()
+    may_differ = len(ends) > 1 or any(each.reason is not SkipReason.EMPTY for each in skipped)
+    return bool(unfit or (incident and incident.needs_help) or may_differ or has_other_folders(recording))
 
 
 def has_data(recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
@@ -61,7 +65,8 @@ def has_data(recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool
 
 def has_other_folders(recording: OpenRecording) -> bool:
     """Return whether the recording has data that its server does not, or may not, read."""
-    return any(each.copies or each.unread for each in recording.layouts.values())
+    has_copies = any(each.copies or each.unread for each in recording.layouts.values())
+    return has_copies or bool(recording.unfinished_files)
 
 
 def shows_loss(outcome: Outcome) -> bool:

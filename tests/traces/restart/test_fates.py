@@ -11,6 +11,7 @@ from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
+from zabcheck import validate
 from zabcheck.api import prepare_query
 from zabcheck.model_loader import load_model
 from zabcheck.reports.commands.plan import serialize_plan
@@ -105,6 +106,7 @@ def test_an_unfinished_sibling_whose_source_is_lost_prevents_a_plan(tmp_path):
         (),
         [("unread data", str(sibling))],
     )
+    assert validate(folder).status == "inconclusive"
     sibling.rename(sibling.with_name("version-2.found"))
     assert summarize_choices(check(folder).plan) == [(0, 0), (5, 0)]
 

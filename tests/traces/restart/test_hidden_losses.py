@@ -223,6 +223,14 @@ def test_the_commits_of_the_only_disk_do_not_vouch_for_its_last_proposal(tmp_pat
     ]
 
 
+@both
+def test_equal_logs_are_not_healthy_if_a_snapshot_is_ahead_of_them(has_digests, tmp_path):
+    written = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b", "/unlogged")
+    write_parts(tmp_path, leader, *[(0, written[:2])] * 3)
+    leader.write_snapshot(tmp_path / "s1", written[1], leader.tree, end=written[2])
+    assert validate(tmp_path).status == "inconclusive"
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]
