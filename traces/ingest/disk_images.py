@@ -223,6 +223,9 @@ class DiskMatcher:
         """Return the layout, given the signs that only other servers have."""
         disk = [folder for folder in (self._data, self._logs) if folder]
         doubtful = [self._data] if self._data and self._may_be_unread(self._data, lacking) else []
+        # After a change of the dataLogDir, the old folder may have the same last name as the new, empty one.
+        if self._logs and self._has_empty_rival(self._logs, self._log_dirs):
+            doubtful.append(self._logs)
         assumed, guessed = None, []
         for kind in (SNAPSHOT,) if self._logs else (SNAPSHOT, LOG):
             if (folder := self._find_unnamed_part(kind, disk, lacking)) is None:

@@ -231,6 +231,20 @@ def test_equal_logs_are_not_healthy_if_a_snapshot_is_ahead_of_them(has_digests, 
     assert validate(tmp_path).status == "inconclusive"
 
 
+@pytest.mark.parametrize("new_folder", ["ssd/txlog", "ssd/txlog/version-2", None])
+def test_a_former_log_dir_with_the_same_name_is_not_taken_for_the_disk(new_folder, tmp_path):
+    config = format_config((1, 2, 3), extra="dataLogDir=/ssd/txlog\n")
+    for home in write_ensemble(tmp_path, [Server(ALL, 1)] * 3, config).iterdir():
+        (logs := home / "txlog/version-2").mkdir(parents=True)
+        for log in home.glob("version-2/log.*"):
+            log.rename(logs / log.name)
+        if new_folder:
+            (home / new_folder).mkdir(parents=True)
+    result = check(tmp_path)
+    expected = ("incomplete", {"unread folder"}) if new_folder else ("holds", set())
+    assert (result.verdict, {each.kind for each in result.plan.doubts}) == expected
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]
