@@ -70,11 +70,21 @@ def find_incomplete_servers(
     ]
     if len(right) != 1:
         return ()
+    if any(_has_later_acl(own, stats[diff.groups.index(right[0])]) for own in stats):
+        return ()
     wrong = sorted(trees.keys() - right[0])
     # One disk can show a wrong end of an epoch. A write after its confirmed end may have been discarded, not missed.
     missed = {zxid for _, zxid in writes}
     are_writes_committed = all(has_reached(trees[sid], missed, ends) for sid in wrong)
     return tuple(wrong) if are_writes_committed else ()
+
+
+def _has_later_acl(stats: _Stats, right: _Stats) -> bool:
+    """Return whether a tree has a setACL that no log has. It leaves no zxid that would show the end of a snapshot."""
+    pairs = ((stat, right[path]) for path, stat in stats.items())
+    return any(
+        own and other and own.czxid == other.czxid and own.aversion > other.aversion for own, other in pairs
+    )
 
 
 def _select_direct_differences(differences: Sequence[PathDifference]) -> list[PathDifference]:

@@ -245,6 +245,17 @@ def test_a_former_log_dir_with_the_same_name_is_not_taken_for_the_disk(new_folde
     assert (result.verdict, {each.kind for each in result.plan.doubts}) == expected
 
 
+def test_a_snapshot_with_an_acl_that_no_log_has_is_not_replaced_unasked(tmp_path):
+    """Server 3 has lost its last log. Without a digest, nothing shows that its snapshot is fuzzy."""
+    written = create_nodes(leader := Leader(has_digests=False), "/a", "/b")
+    written += [leader.commit(leader.set_acl(path, 1)) for path in ("/b", "/a")]
+    write_parts(tmp_path, leader, (0, written[:3]), (0, written[:3]), (0, written[:2]))
+    leader.write_snapshot(tmp_path / "s3", written[1], leader.tree)
+    plan = check(tmp_path).plan
+    assert plan.procedure is None
+    assert any("/a" in each.loss.paths for each in plan.choices)
+
+
 def test_each_disk_has_lost_another_log(tmp_path):
     leader = Leader()
     logs = [[zxid] for zxid in create_nodes(leader, "/a", "/b", "/c", "/d")]
