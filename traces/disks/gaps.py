@@ -160,12 +160,12 @@ def _has_lost_received_snapshot(change: _EpochChange) -> bool:
 
     A log lacks what a SNAP delivered, and keeps the proposals that it superseded, so that end may be later or earlier.
     """
-    # A zxid with counter 0 only names a snapshot, and does not show which transaction was the last.
-    has_other_end = any(get_counter(end) for end in change.other_ends - {change.before})
     if not change.has_invalid_snapshot:
         return False
-    is_verified = change.is_verified_by_digest
-    return has_other_end or (not is_verified and repeats_version(change.disk, change.before, change.after))
+    # A zxid with counter 0 only names a snapshot, and does not show which transaction was the last.
+    if any(get_counter(end) for end in change.other_ends - {change.before}):
+        return True
+    return not change.is_verified_by_digest and repeats_version(change.disk, change.before, change.after)
 
 
 def _starts_from_empty_tree(change: _EpochChange) -> bool:

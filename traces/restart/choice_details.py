@@ -53,8 +53,8 @@ class ChoiceDescriber:
         ):
             brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
         is_epoch_unknown = self._last_joined > kept.current_epoch and not successors
-        may_be_superseded = any(map(self._ensemble.may_have_superseded_records, self._ensemble.at_stake))
-        if choice.loss.revived and (is_epoch_unknown or may_be_superseded):
+        doubtful_disks = filter(self._ensemble.may_have_superseded_records, self._ensemble.at_stake)
+        if choice.loss.revived and (is_epoch_unknown or any(doubtful_disks)):
             brought_back.is_complete = False
         rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()

@@ -157,16 +157,15 @@ def is_replayed(before: int, after: int, disks: Iterable[Disk]) -> bool:
 
 def has_false_link(combined: Disk, disks: Sequence[Disk]) -> bool:
     """Return whether an epoch follows other transactions than on any of the disks, and the evidence is against that."""
-    # A sound disk overrules a digest, because a transaction that changes no znode fits any digest.
-    trusted = [
-        disk
-        for disk in disks
-        if disk.is_sound and not (disk.is_combined or disk.mismatch or have_different_records(disk, combined))
-    ]
+
+    def is_trusted(disk: Disk) -> bool:
+        is_original = disk.is_sound and not disk.is_combined
+        return is_original and not (disk.mismatch or have_different_records(disk, combined))
 
     def is_false(before: int, after: int) -> bool:
-        is_disputed = any(link.after == after for disk in trusted for link in disk.links)
-        return is_disputed or is_contradicted(combined, before, after)
+        # A sound disk overrules a digest, because a transaction that changes no znode fits any digest.
+        linking = (disk for disk in disks if any(link.after == after for link in disk.links))
+        return any(map(is_trusted, linking)) or is_contradicted(combined, before, after)
 
     return any(is_false(*each) for each in list_epoch_changes(combined) if not is_replayed(*each, disks))
 

@@ -81,15 +81,12 @@ class Fates:
 
     def _may_be_superseded(self, txn: Txn, span: Span | ZxidRange, disk: Disk) -> bool:
         """Return whether only the order of a disk's records suggests that its later epoch has a transaction."""
-        if get_epoch(disk.last_zxid) <= get_epoch(
-            span.last
-        ) or not self._ensemble.may_have_superseded_records(disk):
+        is_replayed = span.last > disk.covered_zxid
+        is_followed = get_epoch(disk.last_zxid) > get_epoch(span.last)
+        if not (is_replayed and is_followed and self._ensemble.may_have_superseded_records(disk)):
             return False
         holders = (each for each in self._histories if txn in self._histories[each])
-        is_verified = any(
-            start > span.last for each in holders for start in each.digests.verified_epoch_starts
-        )
-        return span.last > disk.covered_zxid and not is_verified
+        return not any(start > span.last for each in holders for start in each.digests.verified_epoch_starts)
 
     def _decide(self, txn: Txn, span: Span | ZxidRange) -> Fate:
         ensemble = self._ensemble
