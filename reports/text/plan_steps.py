@@ -76,8 +76,13 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
     folders = format_paths([*dict.fromkeys(paths)]) if is_uniform else "dataDir and dataLogDir"
     relative = "; paths start at the working directory of ZooKeeper" * any(path[0] != "/" for path in paths)
     if is_alone:
-        return f"stop the server, keep it stopped, and back up {folders}{relative}"
-    return f"stop all servers, keep them stopped, and back up {folders} on each{relative}"
+        sentence = f"stop the server, keep it stopped, and back up {folders}{relative}"
+    else:
+        sentence = f"stop all servers, keep them stopped, and back up {folders} on each{relative}"
+    if step.with_archived_disks:
+        servers = format_servers(step.with_archived_disks)
+        sentence += f"; on {servers}, unpack any version-2 that exists only as an archive"
+    return sentence
 
 
 def _add_link_checks(sentence: str, steps: Sequence[Step]) -> StepText:

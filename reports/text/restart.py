@@ -150,6 +150,10 @@ _DOUBTS = {
             "leave it out if it has none"
         ),
     ),
+    DoubtKind.ARCHIVED_DISK: (
+        "ZooKeeper reads no archive, and the disk of {servers} is one",
+        "make sure that the server has the unpacked version-2, and put that folder in the recording",
+    ),
     DoubtKind.EARLIER_LOSS: ("commits were or may be lost, and a start may drop their last copy", ""),
     DoubtKind.OPEN_CHOICE: ("you must choose which data to keep", ""),
     DoubtKind.UNKNOWN_FOLDERS: (
@@ -294,6 +298,8 @@ def list_disk_assumptions(result: RestartResult, release: str, *, is_plan: bool 
         yield f"there is no data on {format_servers(result.only_myid)} (only a myid was found)"
     if result.with_gzipped_logs:
         yield f"the log.*.gz of {format_servers(result.with_gzipped_logs)} are compressed only in the recording"
+    if result.with_archived_disks:
+        yield f"the version-2 of {format_servers(result.with_archived_disks)} is an archive only in the recording"
     if result.has_unfinished_copy:
         yield "the disk or backup from which the ignored folders *.new-z* were copied is supplied"
     if result.without_myid:

@@ -43,7 +43,11 @@ from zabcheck.traces.disks.replica_rebuild import (
     starts_at_empty_tree,
 )
 from zabcheck.traces.disks.tree_diff import diff_trees
-from zabcheck.traces.disks.wrong_replicas import find_incomplete_servers, list_refuted_links
+from zabcheck.traces.disks.wrong_replicas import (
+    find_incomplete_servers,
+    list_refuted_links,
+    may_have_unlogged_deletes,
+)
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs, read_segments
@@ -127,6 +131,7 @@ class _Disk:
     current_epoch: int  # 0 if it is unknown
     runs: list[LogRun] = field(default_factory=list)
     links: list[Link] = field(default_factory=list)
+    may_have_unlogged_deletes: bool = False
 
     def has_left_epoch(self, zxid: int) -> bool:
         """Return whether the server has joined an epoch after that of ``zxid``."""
@@ -219,6 +224,9 @@ class _Comparator:
                 disk.links = list(find_links(disk.runs, [zxid for zxid, _ in disk.snapshots], aliases))
             if snapshot:
                 self._drop_refuted_links(server, snapshot)
+                disk.may_have_unlogged_deletes = may_have_unlogged_deletes(
+                    snapshot.file_zxid, disk.runs, has_digest=snapshot.digest_zxid is not None
+                )
             if snapshot is None:
                 self._skipped.setdefault(
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
@@ -384,7 +392,13 @@ class _Comparator:
         ):
             incomplete = ()  # that log may have deleted the znodes that the accused trees lack
         # A write that the history omits may be the last copy of a lost commit, so the operator decides on its tree.
-        if not (is_own and all(self._stays_within(history, tree) for tree in trees)):
+        right = next(tree for server, tree in packed.items() if server not in incomplete)
+        may_have_deleted = any(
+            self._disks[server].may_have_unlogged_deletes
+            and any(path not in packed[server] for path in right)
+            for server in incomplete
+        )
+        if may_have_deleted or not (is_own and all(self._stays_within(history, tree) for tree in trees)):
             incomplete = ()
         if not diff.difference_count:
             self._mismatches += filter(None, map(self._confirm_inherited_mismatch, trees))

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.java_compat import wrap_int32
 from zabcheck.formats.transactions import (
     CloseSessionTxn,
     CreateTxn,
@@ -83,8 +84,19 @@ def _has_later_acl(stats: _Stats, right: _Stats) -> bool:
     """Return whether a tree has a setACL that no log has. It leaves no zxid that would show the end of a snapshot."""
     pairs = ((stat, right[path]) for path, stat in stats.items())
     return any(
-        own and other and own.czxid == other.czxid and own.aversion > other.aversion for own, other in pairs
+        own and other and own.czxid == other.czxid and wrap_int32(own.aversion - other.aversion) > 0
+        for own, other in pairs
     )
+
+
+def may_have_unlogged_deletes(snapshot_zxid: int, runs: Iterable[LogRun], *, has_digest: bool) -> bool:
+    """Return whether a snapshot may be ahead of all logs without a sign, so that deleted znodes look lost.
+
+    A server begins a new log with each fuzzy snapshot. If that log is lost, only a digest shows where the snapshot
+    ends: the parent of a deleted znode may have been written before the delete changed its pzxid.
+    """
+    may_be_fuzzy = get_counter(snapshot_zxid) > 0
+    return may_be_fuzzy and not has_digest and all(run.first <= snapshot_zxid for run in runs)
 
 
 def _select_direct_differences(differences: Sequence[PathDifference]) -> list[PathDifference]:

@@ -247,9 +247,19 @@ class DiskMatcher:
             unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
+            archive=next(filter(None, map(self._find_replacing_archive, disk)), None),
             guessed_parts=tuple(guessed),
             set_aside=frozenset(self._show(folder) for folder in copies if folder in self._set_aside),
         )
+
+    def _find_replacing_archive(self, folder: PurePosixPath) -> str | None:
+        """Return the archive in the place of a folder of the disk, unless the server could not start without it."""
+        if (archive := find_archive(self._stored[folder])) is None:
+            return None
+        unpacked = self._real.resolve(str(archive))
+        leaves_myid = self._myid is not None and not self._myid.is_relative_to(unpacked)
+        is_in_place = unpacked.name == DATA_FOLDER or (leaves_myid and unpacked == _get_root(folder))
+        return str(archive) if is_in_place else None
 
     def _find_unnamed_part(
         self, kind: str, disk: Sequence[PurePosixPath], lacking: set[Sign]

@@ -30,6 +30,8 @@ class DiskLayout:
     misplaced: str | None = None
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name.
     assumed: str | None = None
+    # An archive that stands for a part of the disk. The server may have just that archive, which it does not read.
+    archive: str | None = None
     # The folders with only logs or only snapshots that complete the disk, although they may be copies.
     guessed_parts: tuple[str, ...] = ()
     set_aside: frozenset[str] = frozenset()  # the copies that lie beside or within the disk

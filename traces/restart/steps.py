@@ -93,7 +93,8 @@ class StepWriter:
         for sid in filled:
             for host, operation in self._copy(sid, disks[sid], siblings[sid], is_repaired=disks[sid] in kept):
                 copies[host].append(operation)
-        yield Step(StepKind.BACK_UP, tuple(disks), tuple(self._list_backups(disks)))
+        backups, archived = tuple(self._list_backups(disks)), self._ensemble.with_archived_disks
+        yield Step(StepKind.BACK_UP, tuple(disks), backups, with_archived_disks=archived)
         yield from _join(
             StepKind.TRUNCATE, *(self._truncate(each.server, each, DATA_FOLDER) for each in kept)
         )

@@ -108,6 +108,8 @@ class Step:
     """Its size once all sessions, containers and TTL znodes have expired."""
     given_up_folders: tuple[GivenUpFolder, ...] = ()
     """For the ``verify`` of a choice: the folders that no server reads afterwards."""
+    with_archived_disks: tuple[int, ...] = ()
+    """For ``back up``: the servers whose ``version-2`` is an archive in the recording, and may be one there too."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Step:
         return replace(

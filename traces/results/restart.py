@@ -196,6 +196,8 @@ class DoubtKind(StrEnum):
     """A server's log shows the admin command ``restore``, and no later snapshot."""
     UNREAD_DATA = "unread data"
     """An ignored file may hold data, such as a renamed log."""
+    ARCHIVED_DISK = "archived disk"
+    """Only some disks are archives, which their servers may not have unpacked, so ``check restart`` does not pass."""
     EARLIER_LOSS = "earlier loss"
     """A start may drop the last copy of a lost commit, so ``check restart`` does not pass."""
     OPEN_CHOICE = "open choice"
@@ -282,6 +284,8 @@ class RestartResult:
     """The transactions that the operator has chosen to give up."""
     without_config: tuple[int, ...] = ()
     """The servers that are assumed to start with the caller's server list, because the recording lacks theirs."""
+    with_archived_disks: tuple[int, ...] = ()
+    """The servers whose ``version-2`` is assumed to be an archive only in the recording."""
 
     @property
     def unaccepted_drops(self) -> tuple[ZxidRange, ...]:

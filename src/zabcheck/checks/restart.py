@@ -224,6 +224,11 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     may_drop = restart.uncompared or restart.unaccepted_drops
     if not restart.is_harmful and may_drop and shows_loss():
         restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
+    archived = restart.with_archived_disks
+    # Servers are copied alike, so an archive that only some have was probably made on the server.
+    if 0 < len(archived) < len(restart.disks):
+        doubt = Doubt(DoubtKind.ARCHIVED_DISK, archived)
+        restart = replace(restart, limitations=(*restart.limitations, doubt))
     if plan.needs_choice and not restart.limitations:
         restart = replace(restart, limitations=(Doubt(DoubtKind.OPEN_CHOICE),))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:

@@ -162,6 +162,9 @@ def test_a_quorum_that_was_restored_from_one_backup_names_the_tail_that_it_reviv
 def test_a_copy_with_the_only_complete_tree_is_the_source(tmp_path):
     written = create_nodes(leader := Leader(has_digests=False), "/a", "/lost")
     write_trees(tmp_path, leader, written[-1], leader.tree, without(leader.tree, "/lost"), written)
+    later = [leader.commit(leader.set_data("/a", b"new"))]  # its log shows where the snapshots end
+    for sid in (1, 2, 3):
+        leader.write_log(tmp_path / f"s{sid}", later)
     (tmp_path / "s1/version-2").rename(tmp_path / "s1/version-2.bak")
     shutil.copytree(tmp_path / "s2/version-2", tmp_path / "s1/version-2")
     result = check(tmp_path)

@@ -7,6 +7,7 @@ import pytest
 
 from tests.compatibility.plan_client import change_files
 from tests.traces.disks.test_only_copies import without
+from tests.traces.ingest.test_stored_forms import replace_by_tar
 from tests.traces.outages import serving
 from tests.traces.replica_files import Leader
 from tests.traces.restart.drawn.loader import Image
@@ -16,6 +17,7 @@ from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
 from zabcheck import validate
 from zabcheck.reports.commands.plan import serialize_plan
+from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.plan import list_plan_fields
 from zabcheck.traces.results.advice import AdviceKind
 
@@ -254,6 +256,49 @@ def test_a_snapshot_with_an_acl_that_no_log_has_is_not_replaced_unasked(tmp_path
     plan = check(tmp_path).plan
     assert plan.procedure is None
     assert any("/a" in each.loss.paths for each in plan.choices)
+
+
+@both
+@pytest.mark.parametrize(("fuzzy", "lag"), [((3,), 0), ((3,), 1), ((2, 3), 1), ((1, 2, 3), 0)])
+def test_a_delete_that_only_a_fuzzy_snapshot_has_is_not_undone_unasked(lag, fuzzy, has_digests, tmp_path):
+    """The servers have lost their last logs. A snapshot had the parent before the delete changed its pzxid."""
+    written = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/a/deleted", "/b", "/c")
+    tree, end = without(leader.tree, "/a/deleted"), leader.commit(leader.delete("/a/deleted"))
+    own = written[: len(written) - lag]
+    write_parts(tmp_path, leader, *((0, own if sid in fuzzy else written) for sid in (1, 2, 3)))
+    for sid in fuzzy:
+        leader.write_snapshot(tmp_path / f"s{sid}", own[-1], tree, end)
+    plan = check(tmp_path).plan
+    assert plan.needs_choice
+    assert {(each.loss.extra_paths, each.loss.paths) for each in plan.choices} == {
+        (("/a/deleted",), ()),
+        ((), ("/a/deleted",)),
+    }
+
+
+@pytest.mark.parametrize("name", ["data/version-2", "logs/version-2", "logs"])
+@pytest.mark.parametrize("packed", [(2,), (1, 2, 3)])
+def test_no_plan_counts_on_an_archive_that_the_server_may_have_too(packed, name, tmp_path):
+    write_ensemble(tmp_path, [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)])
+    for sid in (1, 2, 3):
+        home = tmp_path / f"s{sid}"
+        (home / "logs/version-2").mkdir(parents=True)
+        (home / "data").mkdir()
+        shutil.move(next(home.glob("version-2/log.*")), home / "logs/version-2")
+        for moved in ("version-2", "myid"):
+            shutil.move(home / moved, home / "data")
+        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\ndataLogDir=/logs\n")
+    assert check(tmp_path).verdict == "holds"
+    for sid in packed:
+        replace_by_tar(tmp_path / f"s{sid}" / name)
+    result, is_alike = check(tmp_path), len(packed) == 3
+    assert [(each.kind, each.servers) for each in result.restart.limitations] == (
+        [] if is_alike else [("archived disk", packed)]
+    )
+    assert result.verdict == ("holds" if is_alike else "incomplete")
+    assert (
+        f"on {format_servers(packed)}, unpack any version-2" in dict(list_plan_fields(result.plan))["Step 1"]
+    )
 
 
 def test_each_disk_has_lost_another_log(tmp_path):

@@ -87,7 +87,9 @@ class Oracle:
         return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
     def may_have_deleted_victim(self, image):
-        """Unless its own logs link its epochs, the other disks may have lost a log that deleted VICTIM."""
+        """A lost log may have deleted VICTIM, if the snapshot is ahead of the logs, or they do not link the epochs."""
+        if set(image.tree) - set(self.truth.trees[image.head]):
+            return self.is_partial(image, ignored={VICTIM})
         history = sorted(image.history, key=lambda txn: txn.zxid)
         links = ({before, after} for before, after in pairwise(history) if before.epoch < after.epoch)
         lacks_only_victim = set(self.truth.trees[image.head]) ^ set(image.tree) == {VICTIM}
@@ -109,10 +111,10 @@ class Oracle:
         """Return the right trees from the end of an image to the last write that can have entered its snapshot."""
         return [tree for lag in range(MAX_LAG + 1) if (tree := self.truth.trees.get(image.head.advance(lag)))]
 
-    def is_partial(self, image):
+    def is_partial(self, image, ignored=frozenset()):
         """Return whether each znode is as in one of `list_later_trees`."""
         trees = [{path: node.data for path, node in tree.items()} for tree in self.list_later_trees(image)]
-        paths = set(image.tree).union(*trees)
+        paths = set(image.tree).union(*trees) - ignored
         return all(image.tree.get(path) in [tree.get(path) for tree in trees] for path in paths)
 
     def check_service(self, disks, steps, *, may_be_partial=False, given_up=()):
