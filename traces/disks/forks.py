@@ -21,7 +21,7 @@ from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.disks.account import Disk
@@ -58,6 +58,21 @@ def list_different_records(one: Disk, other: Disk) -> Iterator[int]:
 
 def have_different_records(one: Disk, other: Disk) -> bool:
     return any(list_different_records(one, other))
+
+
+def list_inherited_forks(
+    one: Disk,
+    other: Disk,
+    thirds: Iterable[Disk],
+    list_different: Callable[[Disk, Disk], Iterable[int]] = list_different_records,
+) -> Iterator[int]:
+    """Yield the forks between ``other`` and a third log, before a record that this log shares with ``one``."""
+    for third in thirds:
+        for fork in list_different(third, other):
+            later = clip_runs(third.runs, fork, third.last_zxid)
+            is_shared = any(clip_runs(one.runs, each.first, each.last) for each in later)
+            if is_shared and not any(list_different(third, one)):
+                yield fork
 
 
 def _are_identical(*runs: tuple[int, bytearray]) -> bool:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.forks import find_fork, have_different_records
+from zabcheck.traces.disks.forks import find_fork, have_different_records, list_inherited_forks
 from zabcheck.traces.disks.gaps import drop_refuted_links, mark_gap
 from zabcheck.traces.disks.unconfirmed_records import list_unconfirmed_records
 from zabcheck.traces.disks.unlinked import (
@@ -158,6 +158,7 @@ def list_holders(copy: Disk, disks: Sequence[Disk], others: Sequence[Disk] = ())
         for disk in disks
         if end <= {*ranges.list_history(disk)}
         and not (_is_contradicted(disk, copy) or list_unconfirmed_records(copy, disk, disks))
+        and not any(list_inherited_forks(disk, copy, disks))
     ]
 
 

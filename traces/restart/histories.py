@@ -18,6 +18,7 @@ from zabcheck.traces.disks.forks import (
     decode_segments,
     find_fork,
     list_different_records,
+    list_inherited_forks,
     read_time,
     share_record,
 )
@@ -155,13 +156,8 @@ class HistoryComparer:
         return fork, fork <= FIRST_ZXID or self._have_same_beginning(one, other)
 
     def _list_inherited_forks(self, one: Disk, other: Disk) -> Iterator[int]:
-        """Yield the forks between ``other`` and a third log, before a record that this log shares with ``one``."""
-        for third in (*self._ensemble.supplied, *self._ensemble.copies.folders):
-            for fork in self._list_different_records(third, other):
-                later = clip_runs(third.runs, fork, third.last_zxid)
-                is_shared = any(clip_runs(one.runs, each.first, each.last) for each in later)
-                if is_shared and not self._list_different_records(third, one):
-                    yield fork
+        thirds = (*self._ensemble.supplied, *self._ensemble.copies.folders)
+        return list_inherited_forks(one, other, thirds, self._list_different_records)
 
     def _may_hide_fork(self, one: Disk, other: Disk) -> bool:
         """Return whether the trees differ, and no common record shows up to where the zxids mean the same."""

@@ -124,6 +124,8 @@ class StoppedEnsemble:
             self.older = [marked[disk] for disk in self.older if marked[disk].is_sound]
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
+        # A later comparison can link two disks, and a choice must be described with the answer that has caused it.
+        self._are_in_conflict = cache(lambda pair: self.are_in_conflict([*pair]))
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
         self.may_have_superseded_records = cache(may_have_superseded_records)
         self._lost_creates: dict[tuple[Source | None, int], list[str]] = {}
@@ -194,7 +196,7 @@ class StoppedEnsemble:
         """Return whether two disks, each made of supplied files, have different data."""
         if frozenset((one.snapshot, other.snapshot)) in self._rival_snapshots:
             return True
-        return self._has_conflict and self.are_in_conflict([one, other])
+        return self._has_conflict and self._are_in_conflict((one, other))
 
     @cached_property
     def _has_conflict(self) -> bool:

@@ -47,6 +47,7 @@ class Image:
         self.base = max(self.snapshots, default=0)
         self.snapshot_files = {get_zxid(path): files[path] for path in files if path.stem == "snapshot"}
         self.last = max([self.base, *self.records])
+        self.last_log = max((get_zxid(path) for path in files if path.stem == "log"), default=0)
         later = (record for zxid, record in sorted(self.records.items()) if zxid > self.base)
         self.tree = replay(self.snapshots.get(self.base, {}), later)
         epochs = {path.name: int(files[path] or -1) for path in files if path.name.endswith("Epoch")}

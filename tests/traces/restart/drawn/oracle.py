@@ -87,9 +87,10 @@ class Oracle:
         return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
     def may_have_deleted_victim(self, image):
-        """A lost log may have deleted VICTIM, if the snapshot is ahead of the logs, or they do not link the epochs."""
-        if set(image.tree) - set(self.truth.trees[image.head]):
-            return self.is_partial(image, ignored={VICTIM})
+        """A lost log may have deleted VICTIM, if the snapshot may be ahead of the logs, or no log links the epochs."""
+        is_end_unknown = not self.truth.writer.has_digests and image.last_log <= image.base
+        if is_end_unknown or set(image.tree) - set(self.truth.trees[image.head]):
+            return not self.is_partial(image) and self.is_partial(image, ignored={VICTIM})
         history = sorted(image.history, key=lambda txn: txn.zxid)
         links = ({before, after} for before, after in pairwise(history) if before.epoch < after.epoch)
         lacks_only_victim = set(self.truth.trees[image.head]) ^ set(image.tree) == {VICTIM}
