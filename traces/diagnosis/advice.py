@@ -245,6 +245,8 @@ def add_advice(
     is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
     if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
+    elif outcome.status is Status.HEALTHY and plan and plan.restart.is_harmful:
+        outcome = outcome.add_problems(Problem(ProblemKind.START_HARMFUL))
     if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan
     is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome, known))

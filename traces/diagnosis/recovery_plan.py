@@ -29,10 +29,11 @@ if TYPE_CHECKING:
 def find_unfit_servers(
     outcome: Outcome, recording: OpenRecording, disks: Mapping[int, DiskHistory]
 ) -> set[int]:
-    """Return the servers whose supplied directory is damaged, or has no transaction log."""
+    """Return the servers whose supplied directory is damaged, has no transaction log, or may not be read."""
     damaged = {each.server for each in outcome.recoveries if each.reason and not each.is_only_at_risk}
     supplied = {*disks, *recording.layouts}
-    return damaged | {sid for sid in supplied if sid not in disks or not disks[sid].record_count}
+    unread = {sid for sid, layout in recording.layouts.items() if layout.unread or layout.misplaced}
+    return damaged | unread | {sid for sid in supplied if sid not in disks or not disks[sid].record_count}
 
 
 def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:

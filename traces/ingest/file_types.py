@@ -12,6 +12,7 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES, MYID
 from zabcheck.formats.disk.snapshot import MAGIC as SNAPSHOT_MAGIC
 from zabcheck.formats.disk.transaction_log import HEADER_BYTES, MAGIC
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams import snappy
 from zabcheck.formats.streams.archive_members import is_packed
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.ingest.archive_paths import unpack_path
@@ -56,6 +57,8 @@ LOGGING_CONFIG_PATTERN = re.compile(r"(?:log4j2?|logback)\.(?:properties|xml)$")
 CONSOLE_PREFIX = b"zabcheck: "
 # In this file, ``collect`` lists the logs in a server's dataDir and the snapshots in its dataLogDir.
 MISPLACED_NOTE = "misplaced-files.txt"
+# A transaction log, a snapshot, and a snapshot that ZooKeeper has compressed with Snappy.
+DATA_FILE_HEADS = (HEADER_BYTES[:8], SNAPSHOT_MAGIC + HEADER_BYTES[4:8], snappy.MAGIC)
 # pcap (microseconds and nanoseconds, each in both byte orders) and pcapng.
 CAPTURE_MAGIC_NUMBERS = (
     b"\xd4\xc3\xb2\xa1",
@@ -144,7 +147,7 @@ def _classify_file(
         files.static_configs.append(source)
     if head.startswith(CAPTURE_MAGIC_NUMBERS):
         files.captures.append(source)
-    elif head.startswith((HEADER_BYTES[:8], SNAPSHOT_MAGIC + HEADER_BYTES[4:8])):
+    elif head.startswith(DATA_FILE_HEADS):
         files.unrecognized.append(source.name)
         if not UNFINISHED_SNAPSHOT_PATTERN.fullmatch(base):
             files.renamed_data.append(source.name)

@@ -15,6 +15,7 @@ from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_
 from tests.traces.restart.test_fates import LATER, add_copy, list_epochs, summarize_choices, write_parts
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
+from tests.traces.zookeeper_files import compress_with_snappy
 from zabcheck import validate
 from zabcheck.reports.commands.plan import serialize_plan
 from zabcheck.reports.text.advice import format_servers
@@ -35,6 +36,17 @@ def carry_out(folder):
     for step in next(iter(plan["choices"]), plan["alternative"] or plan)["steps"]:
         change_files(step, homes)
     return [Image(home.glob("version-2/*")).tree for home in homes.values()]
+
+
+def separate_logs(folder):
+    """Give each server the folders data and logs."""
+    for home in folder.glob("s?"):
+        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\ndataLogDir=/logs\n")
+        (home / "data").mkdir()
+        (home / "logs/version-2").mkdir(parents=True)
+        shutil.move(next(home.glob("version-2/log.*")), home / "logs/version-2")
+        for moved in ("version-2", "myid"):
+            shutil.move(home / moved, home / "data")
 
 
 def get_data(leader):
@@ -279,15 +291,7 @@ def test_a_delete_that_only_a_fuzzy_snapshot_has_is_not_undone_unasked(lag, fuzz
 @pytest.mark.parametrize("name", ["data/version-2", "logs/version-2", "logs"])
 @pytest.mark.parametrize("packed", [(2,), (1, 2, 3)])
 def test_no_plan_counts_on_an_archive_that_the_server_may_have_too(packed, name, tmp_path):
-    write_ensemble(tmp_path, [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)])
-    for sid in (1, 2, 3):
-        home = tmp_path / f"s{sid}"
-        (home / "logs/version-2").mkdir(parents=True)
-        (home / "data").mkdir()
-        shutil.move(next(home.glob("version-2/log.*")), home / "logs/version-2")
-        for moved in ("version-2", "myid"):
-            shutil.move(home / moved, home / "data")
-        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\ndataLogDir=/logs\n")
+    separate_logs(write_ensemble(tmp_path, [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)]))
     assert check(tmp_path).verdict == "holds"
     for sid in packed:
         replace_by_tar(tmp_path / f"s{sid}" / name)
@@ -388,9 +392,10 @@ def test_records_after_a_wrong_checksum_leave_only_a_fallback(place, tmp_path):
     [
         ("lost+found/#1234", encode_log(zxids(1, 12, 10)), "unread data"),
         ("zk.snap", SNAPSHOT, "unread data"),
+        ("zk.snap", compress_with_snappy(SNAPSHOT), "unread data"),
         ("version-2.bak/snapshot.10000000c", SNAPSHOT[:-9], "later file"),
     ],
-    ids=["log", "snapshot", "cut snapshot"],
+    ids=["log", "snapshot", "snappy snapshot", "cut snapshot"],
 )
 def test_a_file_that_may_have_later_data_is_no_pass(name, content, doubt, tmp_path, monkeypatch):
     folder = add_copy(write_ensemble(tmp_path / "r", [Server(ALL, 1)] * 3), 1, Server(SOME, 1))
@@ -422,6 +427,30 @@ def test_an_earlier_probe_or_a_copy_shows_that_an_omitted_tail_was_committed(evi
         add_copy(folder, evidence, Server(ALL, 1))
     outcome = validate(folder)
     assert (outcome.status, outcome.advice.changes_server) == (status, status == "healthy")
+
+
+def test_disks_on_which_a_plain_start_does_harm_are_not_healthy(tmp_path):
+    """The logs of servers 2 and 3 have a gap, which a DIFF to server 1 would skip."""
+    leader = Leader()
+    first, middle, last = (create_nodes(leader, f"/{name}1", f"/{name}2") for name in "abc")
+    for name, logs, status in (("whole", [first, middle], "healthy"), ("gap", [first], "inconclusive")):
+        outcome = validate(write_parts(tmp_path / name, leader, (0, first), *[(middle[-1], *logs, last)] * 2))
+        assert (outcome.status, outcome.restart.is_harmful) == (status, name == "gap")
+
+
+def test_logs_that_no_server_reads_are_not_healthy(tmp_path):
+    separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3))
+    for sid, log in serving().items():
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    assert validate(tmp_path).status == "healthy"
+    for log in list(tmp_path.glob("*/logs/version-2/log.*")):
+        shutil.move(log, log.parent.parent)
+        log.parent.rmdir()
+    outcome = validate(tmp_path)
+    assert (outcome.status, {each.kind for each in outcome.plan.doubts}) == (
+        "inconclusive",
+        {"unread folder"},
+    )
 
 
 def test_a_plan_does_not_claim_to_keep_a_commit_that_a_snap_has_superseded(tmp_path):
