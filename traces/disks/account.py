@@ -21,7 +21,7 @@ from zabcheck.traces.disks.log_tails import LogTail
 from zabcheck.traces.disks.next_start import find_release, predict_next_start
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import Link, find_links
-from zabcheck.traces.disks.wrong_replicas import list_written_zxids, may_have_unlogged_deletes
+from zabcheck.traces.disks.wrong_replicas import list_written_zxids
 from zabcheck.traces.event import Configured, Record
 from zabcheck.traces.history.data_directory import FILE_EVENTS, DataDirectory
 from zabcheck.traces.readers.disks.data_dir import read_data_dir, scan_snapshots, sort_by_zxid
@@ -153,14 +153,6 @@ class Disk:
     @property
     def snapshot(self) -> Source | None:
         return next((file for file in self.files if file.basename == self.snapshot_name), None)
-
-    @property
-    def may_have_unlogged_deletes(self) -> bool:
-        has_digest = any(
-            each.name == self.snapshot_name and each.event.digest_zxid is not None
-            for each in self.directory.snapshots
-        )
-        return may_have_unlogged_deletes(self.snapshot_zxid, self.runs, has_digest=has_digest)
 
     @property
     def epoch_files(self) -> list[Source]:

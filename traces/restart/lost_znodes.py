@@ -107,8 +107,7 @@ def list_lacking(disk: Disk, other: Disk) -> list[str]:
 def has_lost_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:
     """Return whether a disk lacks znodes of the other, and not even a lost log may have deleted them."""
     may_lack_log = other.mismatch and may_follow_lost_log(other.mismatch.zxid, other.links, disk.links)
-    may_have_deleted = may_lack_log or disk.may_have_unlogged_deletes or disk.snapshot_end > other.last_zxid
-    return not may_have_deleted and _lacks_undeleted_znodes(disk, other, supplied)
+    return not may_lack_log and _lacks_undeleted_znodes(disk, other, supplied)
 
 
 def _lacks_undeleted_znodes(disk: Disk, other: Disk, supplied: Sequence[Disk]) -> bool:

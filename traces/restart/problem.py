@@ -20,7 +20,7 @@ from zabcheck.traces.restart.copies import Copies, read_copies
 from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
-from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lost_creates
+from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
 from zabcheck.traces.restart.server_lists import check_loaded_lists, list_without_config
 from zabcheck.traces.restart.setup import (
     check_setup,
@@ -30,6 +30,7 @@ from zabcheck.traces.restart.setup import (
 )
 from zabcheck.traces.restart.sources import list_sources
 from zabcheck.traces.restart.steps import get_server_name
+from zabcheck.traces.results.recovery import LoadFaults
 from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.restart import (
     UNABLE_KINDS,
@@ -113,14 +114,15 @@ class StoppedEnsemble:
         better = self._find_better_trees(needed, [*self.found.values(), *folders])
         # The disks with older snapshots, where those give better trees.
         self.older = [*better.values()]
-        # A snapshot that is ahead of all logs takes part in no comparison, which would show these differences.
-        self._rival_snapshots = {
-            frozenset((disk.snapshot, older.snapshot))
-            for disk, older in better.items()
-            if disk.snapshot_end > disk.last_zxid
-        }
         if needed or self.older:
             marked = self.trees.mark_incomplete([*self.found.values(), *needed, *self.older], what_if)
+            # A snapshot that is ahead of all logs takes part in no comparison.
+            logged = max(disk.last_zxid for disk in (*self.found.values(), *needed))
+            marked |= {
+                disk: disk.add_damage(LoadFaults(tuple(list_lacking(disk, older))))
+                for disk, older in better.items()
+                if disk.snapshot_end > logged
+            }
             self.older = [marked[disk] for disk in self.older if marked[disk].is_sound]
             self.found = {sid: marked[disk] for sid, disk in self.found.items()}
             folders = {marked.get(copy, copy): folder for copy, folder in folders.items()}
@@ -194,8 +196,6 @@ class StoppedEnsemble:
 
     def are_rivals(self, one: Disk, other: Disk) -> bool:
         """Return whether two disks, each made of supplied files, have different data."""
-        if frozenset((one.snapshot, other.snapshot)) in self._rival_snapshots:
-            return True
         return self._has_conflict and self._are_in_conflict((one, other))
 
     @cached_property

@@ -92,7 +92,5 @@ def _may_be_better(disk: Disk, kept: Disk, ensemble: StoppedEnsemble) -> bool:
     if kept.snapshot_end < disk.snapshot_end == ensemble.unlogged_zxid or may_fill_gap(disk, kept):
         return True
     return ensemble.are_rivals(kept, disk) and (
-        any(ensemble.trees.list_other_znodes(kept, disk))
-        or disk.may_have_unlogged_deletes
-        or kept.mismatch is not None
+        any(ensemble.trees.list_other_znodes(kept, disk)) or kept.mismatch is not None
     )

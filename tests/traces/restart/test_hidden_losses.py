@@ -281,11 +281,11 @@ def test_a_delete_that_only_a_fuzzy_snapshot_has_is_not_undone_unasked(lag, fuzz
     for sid in fuzzy:
         leader.write_snapshot(tmp_path / f"s{sid}", own[-1], tree, end)
     plan = check(tmp_path).plan
-    assert plan.needs_choice
-    assert {(each.loss.extra_paths, each.loss.paths) for each in plan.choices} == {
-        (("/a/deleted",), ()),
-        ((), ("/a/deleted",)),
-    }
+    (choice,) = plan.choices
+    if has_digests:
+        assert ([each.kind for each in plan.doubts], choice.loss.after) == (["later file"], written[-1])
+    else:
+        assert (plan.needs_choice, choice.loss.extra_paths) == (True, ("/a/deleted",))
 
 
 @pytest.mark.parametrize("name", ["data/version-2", "logs/version-2", "logs"])

@@ -87,14 +87,16 @@ class Oracle:
         return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
     def may_have_deleted_victim(self, image):
-        """A lost log may have deleted VICTIM, if the snapshot may be ahead of the logs, or no log links the epochs."""
-        is_end_unknown = not self.truth.writer.has_digests and image.last_log <= image.base
-        if is_end_unknown or set(image.tree) - set(self.truth.trees[image.head]):
-            return not self.is_partial(image) and self.is_partial(image, ignored={VICTIM})
+        """Unless its own logs link its epochs, the other disks may have lost a log that deleted VICTIM."""
         history = sorted(image.history, key=lambda txn: txn.zxid)
         links = ({before, after} for before, after in pairwise(history) if before.epoch < after.epoch)
         lacks_only_victim = set(self.truth.trees[image.head]) ^ set(image.tree) == {VICTIM}
         return lacks_only_victim and not all(link <= image.logged for link in links)
+
+    def may_have_lost_delete_log(self, image):
+        """Without digests, only a later log shows that a snapshot was not fuzzy enough to have a delete of VICTIM."""
+        is_end_unknown = not self.truth.writer.has_digests and image.last_log <= image.base
+        return is_end_unknown and VICTIM in self.truth.trees[image.head].keys() - image.tree.keys()
 
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
@@ -112,10 +114,10 @@ class Oracle:
         """Return the right trees from the end of an image to the last write that can have entered its snapshot."""
         return [tree for lag in range(MAX_LAG + 1) if (tree := self.truth.trees.get(image.head.advance(lag)))]
 
-    def is_partial(self, image, ignored=frozenset()):
+    def is_partial(self, image):
         """Return whether each znode is as in one of `list_later_trees`."""
         trees = [{path: node.data for path, node in tree.items()} for tree in self.list_later_trees(image)]
-        paths = set(image.tree).union(*trees) - ignored
+        paths = set(image.tree).union(*trees)
         return all(image.tree.get(path) in [tree.get(path) for tree in trees] for path in paths)
 
     def check_service(self, disks, steps, *, may_be_partial=False, given_up=()):
@@ -175,6 +177,7 @@ class Oracle:
         sound = list(filter(self.is_sound, self.images))
         is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
         is_doubtful = self.may_hide_epoch or any(map(self.may_have_deleted_victim, self.images))
+        is_doubtful |= any(map(self.may_have_lost_delete_log, self.images))
         # If two epochs have one number, the files do not show whether it was the one that omits a transaction.
         epochs = [epoch for each in self.images for epoch in each.epochs]
         may_omit = any(
