@@ -179,9 +179,10 @@ def _is_serving(outcome: Outcome, recording: OpenRecording, validator: Validator
     is_doubtful = any(
         has_other_folders(recording) or (each[0] == epoch and each[1] > zxid) for each in absent
     )
-    return outcome.is_serving and not (
-        is_from_logs and (lacks_quorum or is_doubtful or _has_empty_voter(recording, validator))
-    )
+    # A leader would not serve with a former list, but a restore of its folder brings one back.
+    has_former_list = incident.leader in list_with_other_config(recording, recording.list_members())
+    is_contradicted = lacks_quorum or is_doubtful or has_former_list or _has_empty_voter(recording, validator)
+    return outcome.is_serving and not (is_from_logs and is_contradicted)
 
 
 def _can_resume(

@@ -106,11 +106,11 @@ ANSWERS = {
     "full-disk-restored": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-two-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 73"),
     "outage-one-wiped": (4, COPY, "servers 1 and 2 first would lose 22"),
-    "one-wiped": (0, COPY, "servers 1 and 2 first would lose 22"),
-    "two-wiped": (0, COPY, "servers 1 and 2 first would lose 73"),
-    "one-to-three": (0, COPY, "servers 2 and 3 first would lose 32"),
-    "five-one-wiped": (0, COPY, "servers 1, 2 and 3 first would lose 12"),
-    "gap-restored": (0, COPY, "servers 1 and 2 first can leave server 1 with another"),
+    "one-wiped": (3, COPY, "servers 1 and 2 first would lose 22"),
+    "two-wiped": (3, COPY, "servers 1 and 2 first would lose 73"),
+    "one-to-three": (3, COPY, "servers 2 and 3 first would lose 32"),
+    "five-one-wiped": (3, COPY, "servers 1, 2 and 3 first would lose 12"),
+    "gap-restored": (3, COPY, "servers 1 and 2 first can leave server 1 with another"),
     "full-disk": (4, ["move files"], None),
 }
 

@@ -5,6 +5,7 @@ import shutil
 
 import pytest
 
+from tests.traces.outages import ServerLog, serving
 from tests.traces.restart.ensembles import Server, format_config, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME, check, list_doubts, list_harmful
 from zabcheck import validate
@@ -56,6 +57,30 @@ def run_both_commands(folder, capsys, config=None):
 def write_refused_probes(folder):
     for home in folder.iterdir():
         (home / "srvr.txt").write_text("# srvr at 2027-01-01 00:00:00 +0000\n# failed: Connection refused\n")
+
+
+@pytest.mark.slow
+def test_a_leader_whose_folder_has_a_former_list_is_not_healthy(tmp_path):
+    """The folders of servers 1 to 3 were restored from before a reconfig that added the others."""
+    folder = write_ensemble(tmp_path, [Server(SOME, 1)] * 3 + [Server(ALL, 1)] * 2)
+    for sid in range(1, 6):
+        name, version = (THREE, 0x100000000) if sid <= 3 else (FIVE, ALL[-1])
+        servers = "".join(line for line in name.splitlines(keepends=True) if line.startswith("server."))
+        (folder / f"s{sid}/zoo.cfg.dynamic.{version:x}").write_text(servers)
+        (folder / f"s{sid}/zoo.cfg").write_text(
+            f"{STANDALONE}dynamicConfigFile=zoo.cfg.dynamic.{version:x}\n"
+        )
+    logs = serving() | {sid: ServerLog(sid, second=1) for sid in (4, 5)}
+    for sid in (4, 5):
+        logs[sid].start()
+        logs[sid].follow(0)
+    for sid, log in logs.items():
+        (folder / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    outcome = validate(folder)
+    assert (outcome.status, [each.kind for each in outcome.plan.doubts]) == (
+        "inconclusive",
+        ["differing server lists"],
+    )
 
 
 @pytest.mark.slow
