@@ -8,6 +8,7 @@ from itertools import islice
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.disks.gaps import is_contradicted, list_epoch_changes
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.restart.copies import list_holders
 from zabcheck.traces.restart.histories import HistoryComparer, OwnWrites
@@ -112,6 +113,9 @@ class ChoiceDescriber:
 
         # Only a text log or a probe may show the last epoch, and nothing shows its history.
         if self._ensemble.epochs.find_last_joined(()) > kept.current_epoch:
+            return False
+        # Without the snapshot of a SNAP, the tree has records that the last epoch omitted.
+        if any(is_contradicted(kept, *change) for change in list_epoch_changes(kept)):
             return False
         # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
         supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)

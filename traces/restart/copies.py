@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
@@ -34,10 +35,12 @@ if TYPE_CHECKING:
 def read_copies(reader: DiskReader, found: Mapping[int, Disk]) -> dict[Disk, str]:
     """Return the folder of each copy, by the disk that its restore would give."""
     folders: dict[Disk, str] = {}
-    for sid in sorted(found.keys() & reader.recording.layouts.keys()):
-        own = dict(_read_folders(reader, found[sid]))
+    sids = sorted(found.keys() & reader.recording.layouts.keys())
+    by_server = {sid: dict(_read_folders(reader, found[sid])) for sid in sids}
+    supplied = [*found.values(), *chain(*by_server.values())]
+    for sid, own in by_server.items():
         parts = [copy for copy in own if bool(copy.runs) != bool(copy.snapshot)]
-        if parts and (whole := _put_back(reader, found[sid], parts, [*found.values()])):
+        if parts and (whole := _put_back(reader, found[sid], parts, supplied)):
             for part in (each for each in parts if {*each.files} & {*whole.files}):
                 shows_later_epoch = part.accepted_epoch > whole.accepted_epoch
                 own[whole] = own[part] if shows_later_epoch else own.pop(part)

@@ -429,6 +429,15 @@ def test_an_earlier_probe_or_a_copy_shows_that_an_omitted_tail_was_committed(evi
     assert (outcome.status, outcome.advice.changes_server) == (status, status == "healthy")
 
 
+def test_a_tree_with_superseded_records_is_not_the_one_that_served_last(tmp_path):
+    """Server 3 has lost the snapshot of a SNAP that discarded /discarded. The others were restored."""
+    first = create_nodes(leader := Leader(), "/a", "/discarded")
+    leader.start_epoch(first[0])
+    second = create_nodes(leader, "/b", "/c")
+    plan = check(write_parts(tmp_path, leader, (0, first[:1]), (0, first[:1]), (0, first, second))).plan
+    assert {(each.source, each.served_last) for each in plan.choices} == {(1, False), (3, False)}
+
+
 def test_disks_on_which_a_plain_start_does_harm_are_not_healthy(tmp_path):
     """The logs of servers 2 and 3 have a gap, which a DIFF to server 1 would skip."""
     leader = Leader()
