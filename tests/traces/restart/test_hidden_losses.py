@@ -430,11 +430,11 @@ def test_an_earlier_probe_or_a_copy_shows_that_an_omitted_tail_was_committed(evi
 
 
 def test_a_tree_with_superseded_records_is_not_the_one_that_served_last(tmp_path):
-    """Server 3 has lost the snapshot of a SNAP that discarded /discarded. The others were restored."""
-    first = create_nodes(leader := Leader(), "/a", "/discarded")
+    """Server 3 has lost the snapshot of a SNAP that discarded /b. The others were restored to epoch 1."""
+    first = create_nodes(leader := Leader(has_digests=False), "/a", "/b", "/c")
     leader.start_epoch(first[0])
-    second = create_nodes(leader, "/b", "/c")
-    plan = check(write_parts(tmp_path, leader, (0, first[:1]), (0, first[:1]), (0, first, second))).plan
+    second = create_nodes(leader, "/d", "/e")
+    plan = check(write_parts(tmp_path, leader, (0, first), (0, first), (0, first[:2], second))).plan
     assert {(each.source, each.served_last) for each in plan.choices} == {(1, False), (3, False)}
 
 
