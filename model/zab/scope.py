@@ -27,7 +27,7 @@ class Scope:
         maximum=1,
     )
     # Revision 2, released in zabcheck 0.6.0, adds the coverage goals of the invariants on delivery.
-    # Revision 3 adds `checks_whole_history`.
+    # Revision 3, released in zabcheck 0.7.0, adds `checks_whole_history`.
     revision: int = option(
         3,
         "revision of the model; checkpoints, results and traces keep the one that wrote them",

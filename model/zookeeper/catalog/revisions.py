@@ -86,7 +86,7 @@ REVISIONS = {
         features=("has_delivery_goals", "observes_discarding"),
         former_switches={"truncs_missing_zxid": True, "awaits_snapshot": True},
     ),
-    6: Revision(
+    6: Revision(  # zabcheck 0.7.0
         features=("checks_whole_history", "ignored_votes_match_none", "commits_on_uncounted_ack"),
         former_switches={"discovers_with_both_quorums": False, "trunc_feeds_committed_log": True},
     ),
