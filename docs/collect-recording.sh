@@ -68,9 +68,15 @@ for file in *; do
 done'
 
 # Arguments: dataDir and dataLogDir. Prints the folders that were set aside, but no unfinished copy of a recovery plan.
+# The word "other" precedes what may be a backup too, such as an archive, or a folder within version-2.
 SIBLINGS='
-for folder in "$1"/version-2?* "$2"/version-2?*; do
-    case ${folder##*/} in version-2.new-z*) ;; *) [ ! -d "$folder" ] || printf "%s\n" "$folder" ;; esac
+for path in "$1"/version-2?* "$2"/version-2?*; do
+    case ${path##*/} in version-2.new-z*) continue ;; esac
+    [ ! -d "$path" ] || printf "%s\n" "$path"
+    [ ! -f "$path" ] || printf "other %s\n" "$path"
+done
+for path in "$1"/version-2/* "$2"/version-2/*; do
+    case ${path##*/} in version-2* | lost+found) ;; *) [ ! -d "$path" ] || printf "other %s\n" "$path" ;; esac
 done'
 
 # Arguments: a file, and "optional" if it need not exist. Prints the file, then in 20 columns the size that it had before.
@@ -278,9 +284,33 @@ split_lines() {
     printf '%s\n' "$1" | awk '{ end = sub(/\r$/, "") ? "\r" : ""; gsub(/\r/, "\n"); print $0 end }'
 }
 
+# Prints the settings as key=value. Like Java, it joins a line that ends in a backslash to the next, also takes ":" or a
+# blank as the separator, and drops the backslash of an escape. It does not decode \uXXXX or \t.
+list_settings() {
+    split_lines "$settings" | LC_ALL=C awk '
+        function unescape(text, done) {
+            for (; match(text, /\\./); text = substr(text, RSTART + 2))
+                done = done substr(text, 1, RSTART - 1) substr(text, RSTART + 1, 1)
+            return done text
+        }
+        function flush() {
+            match(line, /^([^\\=: \t\f]|\\.)*/)
+            key = substr(line, 1, RLENGTH); value = substr(line, RLENGTH + 1); line = ""
+            sub(/^[ \t\f]*[=:]?/, "", value)
+            value = unescape(value)
+            sub(/^[ \t\f]+/, "", value); sub(/[ \t\f]+$/, "", value)
+            print unescape(key) "=" value
+        }
+        { sub(/\r$/, ""); sub(/^[ \t\f]+/, "") }
+        line == "" && /^[#!]/ { next }
+        match($0, /\\+$/) && RLENGTH % 2 { line = line substr($0, 1, length($0) - 1); next }
+        { line = line $0; flush() }
+        END { flush() }'
+}
+
 # Prints the values of the keys that match the regular expression $1.
 list_values() {
-    split_lines "$settings" | sed -n "s/[[:space:]]*\$//; s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*//p"
+    list_settings | sed -n "s/^$1=//p"
 }
 
 get_setting() {
@@ -414,8 +444,8 @@ copy_siblings() {
     fi
     sort -u "$staging/output" >"$staging/siblings"
     while IFS= read -r sibling <&3; do
-        if grep -q '^Mode: ' "$target/srvr.txt" 2>/dev/null; then
-            printf "collect-recording: note: '%s' is not collected, and may have later data\n" "$sibling" >&2
+        if [ "$sibling" != "${sibling#other }" ] || grep -q '^Mode: ' "$target/srvr.txt" 2>/dev/null; then
+            printf "collect-recording: note: '%s' is not collected, and may have later data\n" "${sibling#other }" >&2
         elif ! copy_files "$target/${sibling##*/}" "${sibling%/*}" "${sibling##*/}" '/((log|snapshot)\.|[a-z]+Epoch$)'; then
             warn "'$sibling' is incomplete, and may have later data"
         fi

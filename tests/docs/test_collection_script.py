@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from zabcheck.formats.config.java_properties import load_properties
+
 SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
 # The script's PATH has only these tools and the mocks, so that it can never run a real docker or kubectl.
 TOOLS = """sh awk bash cat cmp cp cut date dd dirname grep head ls mkdir mktemp mv paste rm rmdir sed sort tail test
@@ -123,6 +125,31 @@ def test_reads_configurations_and_removes_secrets_with_any_line_end(tmp_path, en
     assert read_data_files(tmp_path / "out/s2") == DATA_FILES
     for name, lines in files.items():
         assert (tmp_path / "out/s2" / name).read_text().splitlines() == ["#", "password=REMOVED", *lines]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("settings", "folder"),
+    [
+        ("dataLogDir other\n", "other"),
+        ("\tdataLogDir\t: other \n", "other"),
+        ("dataLogDir=ot\\\r\n   her\n", "other"),
+        ("data\\\nLogDir=other\\", "other"),
+        ("data\\LogDir=\\o\\:\\\\\n", "o:\\"),
+        ("# note \\\ndataLogDir=other\n", "other"),
+        ("note=\\\\\ndataLogDir=other\n", "other"),
+        ("note=\\\ndataLogDir=other\n", "txn log"),
+        ("dataLogDirs=other\n! dataLogDir=other\n", "txn log"),
+    ],
+)
+def test_takes_the_logs_from_the_folder_that_java_reads_in_the_configuration(tmp_path, settings, folder):
+    create_server(tmp_path, settings)
+    for name in {"other", "txn log", folder}:
+        (tmp_path / name / "version-2").mkdir(parents=True, exist_ok=True)
+        (tmp_path / name / "version-2/log.1").write_text(name)
+    done = collect(tmp_path, "zoo.cfg", "logs", "out")
+    assert (done.returncode, read_data_files(tmp_path / "out/s2")["log.1"]) == (0, folder.encode())
+    assert load_properties(tmp_path / "out/s2/zoo.cfg")["dataLogDir"].trimmed == folder
 
 
 @pytest.mark.slow

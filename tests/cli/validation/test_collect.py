@@ -162,6 +162,15 @@ def test_only_notes_those_folders_on_a_server_that_serves(zabcheck, hosts):
 
 
 @pytest.mark.slow
+def test_notes_the_backups_that_it_leaves_out(zabcheck, hosts):
+    (hosts / "zk1/data/version-2.tgz").touch()
+    (hosts / "zk1/data/version-2/bak").mkdir()
+    outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
+    noted = re.findall(r"'([^']*)' is not collected", " ".join(outcome.out.split()))
+    assert (outcome.status, sorted(noted)) == (0, ["./data/version-2.tgz", "./data/version-2/bak"])
+
+
+@pytest.mark.slow
 def test_no_probe_starts_before_the_slowest_member_is_ready(zabcheck, hosts):
     (hosts / "zk3/hook").write_text("sleep 0.05")
     assert zabcheck("collect", "--docker", *MEMBERS, *OPTIONS).status == 0
