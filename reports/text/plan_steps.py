@@ -82,6 +82,11 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
     if step.with_archived_disks:
         servers = format_servers(step.with_archived_disks)
         sentence += f"; on {servers}, unpack any version-2 that exists only as an archive"
+    if step.with_unconfirmed_log_dirs:
+        servers = format_servers(step.with_unconfirmed_log_dirs)
+        sentence += (
+            f"; on {servers}, go on only if the logs are in the version-2 of the dataLogDir in zoo.cfg"
+        )
     return sentence
 
 

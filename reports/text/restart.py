@@ -160,6 +160,13 @@ _DOUBTS = {
         "no zoo.cfg shows the dataDir of {servers}",
         "put one zoo.cfg into its folder",
     ),
+    DoubtKind.NESTED_FOLDERS: (
+        "on {servers}, one of dataDir and dataLogDir is inside the other's version-2",
+        (
+            "on each, move the version-2 and any myid of the inner one to a new folder outside both, put that "
+            "path in zoo.cfg, and collect again"
+        ),
+    ),
     DoubtKind.HARMFUL_ORDER: (
         "the search confirms no start that keeps everything",
         "omit --first and the what-if options",
@@ -300,6 +307,8 @@ def list_disk_assumptions(result: RestartResult, release: str, *, is_plan: bool 
         yield f"the log.*.gz of {format_servers(result.with_gzipped_logs)} are compressed only in the recording"
     if result.with_archived_disks:
         yield f"the version-2 of {format_servers(result.with_archived_disks)} is an archive only in the recording"
+    if result.with_unconfirmed_log_dirs:
+        yield f"the logs of {format_servers(result.with_unconfirmed_log_dirs)} are in the dataLogDir that zoo.cfg names"
     if result.has_unfinished_copy:
         yield "the disk or backup from which the ignored folders *.new-z* were copied is supplied"
     if result.without_myid:

@@ -237,6 +237,9 @@ class DiskMatcher:
                 guessed.append(self._show(folder))
             elif Sign.DATA_DIR_NAME in self.signs:
                 assumed = self._show(folder)
+        unconfirmed = next(filter(self._is_log_dir_unconfirmed, disk[1:]), None)
+        if unconfirmed and self._is_in_copied_parent(unconfirmed):
+            assumed = self._show(unconfirmed)
         copies = [folder for folder in self._sources if folder not in disk]
         if self._may_complete_disk(copies, disk):
             doubtful += [folder for folder in copies if self._kinds[folder] != {EPOCH}]
@@ -247,10 +250,23 @@ class DiskMatcher:
             unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
+            is_log_dir_unconfirmed=unconfirmed is not None,
             archive=next(filter(None, map(self._find_replacing_archive, disk)), None),
             guessed_parts=tuple(guessed),
             set_aside=frozenset(self._show(folder) for folder in copies if folder in self._set_aside),
         )
+
+    def _is_log_dir_unconfirmed(self, folder: PurePosixPath) -> bool:
+        """Return whether the way from the ``dataDir`` to a folder of logs differs from that in the zoo.cfg."""
+        if not (self._has_only_logs(folder) and self._log_dirs and self._data_dir):
+            return False
+        way = _split_paths(self._data_dir, folder)
+        return all(_split_paths(each.data, each.logs / DATA_FOLDER) != way for each in self._configured)
+
+    def _is_in_copied_parent(self, folder: PurePosixPath) -> bool:
+        """Return whether a folder is below the parent of the ``dataDir``, and that has its name on the server."""
+        data_dir = self._data_dir
+        return data_dir is not None and self._fit_data_dir(data_dir) > 1 and data_dir.parent in folder.parents
 
     def _find_replacing_archive(self, folder: PurePosixPath) -> str | None:
         """Return the archive in the place of a folder of the disk, unless the server could not start without it."""
@@ -366,7 +382,9 @@ class DiskMatcher:
         # A repair moves faulty files one level up, or into a subfolder.
         is_above_data_folder = folder / DATA_FOLDER in self._sources
         is_within_data_folder = parent.name == DATA_FOLDER and self._has_myid(parent)
-        if is_above_data_folder or is_within_data_folder or self._is_archived_copy(folder):
+        is_nesting_configured = any(each.are_nested for each in self._configured)
+        is_moved = (is_above_data_folder or is_within_data_folder) and not is_nesting_configured
+        if is_moved or self._is_archived_copy(folder):
             return True
         is_renamed = folder.name.startswith(DATA_FOLDER) and folder.name != DATA_FOLDER
         if is_renamed:
@@ -482,9 +500,7 @@ class DiskMatcher:
         is_named_on_other_servers = Sign.LOG_DIR_NAME in lacking
         # Both folders have their own names, so the logs lie in the dataLogDir itself, where no server looks.
         is_outside_data_folder = (
-            folder == _get_root(folder)
-            and folder.name in {each.name for each in self._log_dirs}
-            and Sign.DATA_DIR_NAME in self.signs
+            folder.name in {each.name for each in self._log_dirs} and Sign.DATA_DIR_NAME in self.signs
         )
         return not (
             has_no_log_dir
@@ -514,6 +530,12 @@ def _resolve_folders(folders: Iterable[str], real: RealFolders) -> dict[PurePosi
     resolved = {each: real.resolve(each) for each in sorted(folders)}
     counts = Counter(resolved.values())
     return {path if counts[path] == 1 else PurePosixPath(each): each for each, path in resolved.items()}
+
+
+def _split_paths(one: PurePosixPath, other: PurePosixPath) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the components of two paths below their common ancestor."""
+    shared = count_shared(one.parts, other.parts)
+    return one.parts[shared:], other.parts[shared:]
 
 
 def _is_namesake(name: str) -> bool:

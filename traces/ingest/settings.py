@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from dataclasses import dataclass, field
 from itertools import takewhile
@@ -37,6 +38,17 @@ class Folders(NamedTuple):
     def locate(self, name: str) -> PurePosixPath:
         """Return the ``version-2`` in which the server reads the file with this name."""
         return (self.logs if name.startswith("log.") else self.data) / DATA_FOLDER
+
+    @property
+    def are_nested(self) -> bool:
+        """Whether one folder may be in the ``version-2`` of the other. The base of a relative path is unknown."""
+        data, logs = (PurePosixPath(posixpath.normpath(each)) for each in self)
+        return any(
+            measure_fit(parent, [outer]) == min(len(parent.parts), len(outer.parts))
+            for inner, outer in ((data, logs / DATA_FOLDER), (logs, data / DATA_FOLDER))
+            for parent in (inner, *inner.parents)
+            if parent.name == DATA_FOLDER and data != logs
+        )
 
 
 def count_shared(one: Iterable[str], other: Iterable[str]) -> int:

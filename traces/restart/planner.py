@@ -28,7 +28,7 @@ from zabcheck.traces.restart.hosts import are_pods, find_hosts
 from zabcheck.traces.restart.last_check import check_plan
 from zabcheck.traces.restart.lost_znodes import has_lost_znodes
 from zabcheck.traces.restart.search import cache_searches, select_ranges
-from zabcheck.traces.restart.steps import StepWriter, UnknownFoldersError, format_path
+from zabcheck.traces.restart.steps import StepWriter, UnusableFoldersError, format_path
 from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import MISSING_DATA_DOUBTS, DiskKind, Doubt, DoubtKind
 
@@ -81,8 +81,8 @@ def plan_recovery(
         fault = check_plan(proposed, ensemble, search)
         doubts = tuple(dict.fromkeys(planner.obstacles)) or (Doubt(DoubtKind.REJECTED_PLAN, detail=fault),)
         plan = replace(plan, doubts=doubts) if fault else proposed
-    except UnknownFoldersError as error:
-        plan = replace(plan, doubts=(Doubt(DoubtKind.UNKNOWN_FOLDERS, (error.server,)),))
+    except UnusableFoldersError as error:
+        plan = replace(plan, doubts=(error.doubt,))
     except StopSearch as stop:
         plan = replace(plan, doubts=(Doubt(DoubtKind.UNFINISHED, detail=stop.reason),))
     except UnreadableError as error:
@@ -137,7 +137,7 @@ class _Planner:
             if best := next(procedures, None):
                 plan = replace(plan, procedure=best)
                 if best.start_order[1:] and not ensemble.first:
-                    with suppress(UnknownFoldersError):  # a start order needs no paths
+                    with suppress(UnusableFoldersError):  # a start order needs no paths
                         together = (each for each in procedures if not each.start_order[1:])
                         return replace(plan, alternative=next(together, None))
                 return plan

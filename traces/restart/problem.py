@@ -157,6 +157,11 @@ class StoppedEnsemble:
     def with_archived_disks(self) -> tuple[int, ...]:
         return tuple(sid for sid, layout in sorted(self.recording.layouts.items()) if layout.archive)
 
+    @property
+    def with_unconfirmed_log_dirs(self) -> tuple[int, ...]:
+        layouts = sorted(self.recording.layouts.items())
+        return tuple(sid for sid, layout in layouts if layout.is_log_dir_unconfirmed)
+
     def _find_better_trees(self, copies: Sequence[Disk], supplied: Sequence[Disk]) -> dict[Disk, Disk]:
         """Return `find_better_tree` by sound disk or copy. Of those with equal trees, the newest suffices."""
         sound = [disk for disk in (*self.found.values(), *copies) if (disk.repaired or disk).is_sound]
@@ -250,6 +255,7 @@ class StoppedEnsemble:
                 if any(get_server_name(f.basename) != f.basename for f in disk.files)
             ),
             with_archived_disks=self.with_archived_disks,
+            with_unconfirmed_log_dirs=self.with_unconfirmed_log_dirs,
             without_myid=tuple(
                 each.server for each in starting if self.found[each.server].kind is DiskKind.MISSING
             ),

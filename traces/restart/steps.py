@@ -25,7 +25,7 @@ from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.restart.losses import count_znodes
 from zabcheck.traces.results.plan import Operation, Step, StepKind
-from zabcheck.traces.results.restart import DiskKind
+from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -39,12 +39,12 @@ CHECKSUM_DIGITS = 16
 OLD_NAME_DIGITS = 5
 
 
-class UnknownFoldersError(Exception):
-    """A step needs the folders of a server, and no zoo.cfg shows them."""
+class UnusableFoldersError(Exception):
+    """A step needs the folders of a server, and no zoo.cfg shows them, or a change to one would affect the other."""
 
-    def __init__(self, server: int) -> None:
-        super().__init__(server)
-        self.server = server
+    def __init__(self, doubt: Doubt) -> None:
+        super().__init__(doubt)
+        self.doubt = doubt
 
 
 def format_path(path: PurePosixPath) -> str:
@@ -93,8 +93,13 @@ class StepWriter:
         for sid in filled:
             for host, operation in self._copy(sid, disks[sid], siblings[sid], is_repaired=disks[sid] in kept):
                 copies[host].append(operation)
-        backups, archived = tuple(self._list_backups(disks)), self._ensemble.with_archived_disks
-        yield Step(StepKind.BACK_UP, tuple(disks), backups, with_archived_disks=archived)
+        yield Step(
+            StepKind.BACK_UP,
+            tuple(disks),
+            tuple(self._list_backups(disks)),
+            with_archived_disks=ensemble.with_archived_disks,
+            with_unconfirmed_log_dirs=ensemble.with_unconfirmed_log_dirs,
+        )
         yield from _join(
             StepKind.TRUNCATE, *(self._truncate(each.server, each, DATA_FOLDER) for each in kept)
         )
@@ -120,8 +125,12 @@ class StepWriter:
         yield Step(StepKind.VERIFY, starting, znode_count=most, min_znode_count=fewest)
 
     def _require_folders(self, sid: int) -> Folders:
-        if (folders := self._ensemble.recording.find_folders(sid)) is None:
-            raise UnknownFoldersError(sid)
+        find_folders = self._ensemble.recording.find_folders
+        if (folders := find_folders(sid)) is None:
+            raise UnusableFoldersError(Doubt(DoubtKind.UNKNOWN_FOLDERS, (sid,)))
+        if folders.are_nested:
+            nested = (each for each in self._ensemble.found if (own := find_folders(each)) and own.are_nested)
+            raise UnusableFoldersError(Doubt(DoubtKind.NESTED_FOLDERS, tuple(nested)))
         return folders
 
     def _list_backups(self, sids: Iterable[int]) -> Iterator[Operation]:

@@ -110,6 +110,8 @@ class Step:
     """For the ``verify`` of a choice: the folders that no server reads afterwards."""
     with_archived_disks: tuple[int, ...] = ()
     """For ``back up``: the servers whose ``version-2`` is an archive in the recording, and may be one there too."""
+    with_unconfirmed_log_dirs: tuple[int, ...] = ()
+    """For ``back up``: the servers whose logs may not be in the ``dataLogDir`` that their zoo.cfg names."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Step:
         return replace(

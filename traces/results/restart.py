@@ -205,6 +205,8 @@ class DoubtKind(StrEnum):
     # These only withhold a plan.
     UNKNOWN_FOLDERS = "unknown folders"
     """No ``zoo.cfg`` shows the paths that a step needs."""
+    NESTED_FOLDERS = "nested folders"
+    """The steps would change a ``version-2`` that contains the server's ``dataDir`` or ``dataLogDir``."""
     HARMFUL_ORDER = "harmful order"
     """The order of ``--first`` does not keep everything."""
     REJECTED_PLAN = "rejected plan"
@@ -229,6 +231,7 @@ START_ONLY_DOUBTS = (
     DoubtKind.UNKNOWN_VOTERS,
     DoubtKind.CANNOT_START,
     DoubtKind.UNKNOWN_FOLDERS,
+    DoubtKind.NESTED_FOLDERS,
 )
 
 
@@ -286,6 +289,8 @@ class RestartResult:
     """The servers that are assumed to start with the caller's server list, because the recording lacks theirs."""
     with_archived_disks: tuple[int, ...] = ()
     """The servers whose ``version-2`` is assumed to be an archive only in the recording."""
+    with_unconfirmed_log_dirs: tuple[int, ...] = ()
+    """The servers whose logs are assumed to be in their ``dataLogDir``, which the recording has in another place."""
 
     @property
     def unaccepted_drops(self) -> tuple[ZxidRange, ...]:

@@ -39,7 +39,7 @@ from zabcheck.traces.results.restart import Doubt, DoubtKind
 from zabcheck.traces.results.restart_check import RestartCheck
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
@@ -224,11 +224,9 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
     may_drop = restart.uncompared or restart.unaccepted_drops
     if not restart.is_harmful and may_drop and shows_loss():
         restart = replace(restart, limitations=(*restart.limitations, Doubt(DoubtKind.EARLIER_LOSS)))
-    archived = restart.with_archived_disks
-    # Servers are copied alike, so an archive that only some have was probably made on the server.
-    if 0 < len(archived) < len(restart.disks):
-        doubt = Doubt(DoubtKind.ARCHIVED_DISK, archived)
-        restart = replace(restart, limitations=(*restart.limitations, doubt))
+    restart = replace(
+        restart, limitations=(*restart.limitations, *_list_unread_disks(query.ensemble, restart))
+    )
     if plan.needs_choice and not restart.limitations:
         restart = replace(restart, limitations=(Doubt(DoubtKind.OPEN_CHOICE),))
     if (search.verdict == "holds" and restart.limitations) or not query.problem.can_search:
@@ -248,6 +246,17 @@ def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
         plan=plan,
         unmodeled_settings=query.not_covered,
     )
+
+
+def _list_unread_disks(ensemble: StoppedEnsemble, restart: RestartResult) -> Iterator[Doubt]:
+    """Yield the signs that a server does not read its disk. A plan's first step checks this, but a pass cannot."""
+    archived = restart.with_archived_disks
+    # Servers are copied alike, so an archive that only some have was probably made on the server.
+    if 0 < len(archived) < len(restart.disks):
+        yield Doubt(DoubtKind.ARCHIVED_DISK, archived)
+    for sid, layout in sorted(ensemble.recording.layouts.items()):
+        if layout.assumed and not layout.unread:
+            yield Doubt(DoubtKind.UNREAD_FOLDER, (sid,), layout.assumed)
 
 
 def _search_other_disks(query: Query, engine: str | None, problem: RestartProblem) -> RestartResult:

@@ -38,10 +38,10 @@ def carry_out(folder):
     return [Image(home.glob("version-2/*")).tree for home in homes.values()]
 
 
-def separate_logs(folder):
+def separate_logs(folder, log_dir="/logs"):
     """Give each server the folders data and logs."""
     for home in folder.glob("s?"):
-        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\ndataLogDir=/logs\n")
+        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\ndataLogDir={log_dir}\n")
         (home / "data").mkdir()
         (home / "logs/version-2").mkdir(parents=True)
         shutil.move(next(home.glob("version-2/log.*")), home / "logs/version-2")
@@ -286,6 +286,69 @@ def test_a_delete_that_only_a_fuzzy_snapshot_has_is_not_undone_unasked(lag, fuzz
         assert ([each.kind for each in plan.doubts], choice.loss.after) == (["later file"], written[-1])
     else:
         assert (plan.needs_choice, choice.loss.extra_paths) == (True, ("/a/deleted",))
+
+
+@pytest.mark.parametrize(
+    ("log_dir", "verdict"),
+    [
+        ("/logs", "holds"),
+        ("/new/logs", "holds"),
+        ("/data/logs", "holds"),
+        ("/ssd", "incomplete"),
+        ('"/logs"', "incomplete"),
+        ("/logs/version-2", "incomplete"),
+    ],
+)
+def test_no_plan_counts_on_logs_to_which_the_zoo_cfg_may_not_lead(log_dir, verdict, tmp_path):
+    """A recording with /data and /new/logs side by side may be right, but so may one from before a change."""
+    separate_logs(write_ensemble(tmp_path, [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)]), log_dir)
+    result, is_confirmed = check(tmp_path), log_dir == "/logs"
+    assert result.verdict == verdict
+    if result.plan.procedure:
+        first_step = dict(list_plan_fields(result.plan))["Step 1"]
+        assert ("go on only if the logs are in" in first_step) != is_confirmed
+        assert (
+            any("in the dataLogDir that zoo.cfg names" in each for each in result.assumptions) != is_confirmed
+        )
+
+
+@pytest.mark.parametrize(("log_dir", "verdict"), [("logs", "holds"), ("new/logs", "incomplete")])
+def test_a_copy_of_the_parent_of_both_folders_shows_a_changed_log_dir(log_dir, verdict, tmp_path):
+    separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3))
+    for home in tmp_path.glob("s?"):
+        paths = f"dataDir=/{home.name}/data\ndataLogDir=/{home.name}/{log_dir}"
+        (home / "zoo.cfg").write_text(f"{format_config((1, 2, 3))}\n{paths}\n")
+    assert check(tmp_path).verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("data", "logs", "is_nested"),
+    [
+        ("/data", "/data/version-2", True),
+        ("/data", "/data/version-2/logs/", True),
+        ("/logs/version-2/data", "/logs", True),
+        ("./data", "/opt/zk/logs/../data/version-2", True),
+        ("/data", "/data/logs", False),
+        ("/data/version-2", "/data/version-2", False),
+        ("/data/version-2", "/logs/version-2", False),
+    ],
+)
+def test_no_step_renames_a_folder_that_contains_the_other_one(data, logs, is_nested, tmp_path):
+    write_ensemble(tmp_path, [Server(SOME, 1), Server(SOME, 1), Server(ALL, 1)])
+    for path in tmp_path.glob("*/zoo.cfg"):
+        path.write_text(f"{format_config((1, 2, 3))}\ndataDir={data}\ndataLogDir={logs}\n")
+    next(tmp_path.glob("s3/version-2/snapshot.*")).unlink()
+    plan = check(tmp_path).plan
+    assert [(each.kind, each.servers) for each in plan.doubts] == [("nested folders", (1, 2, 3))] * is_nested
+    assert (plan.procedure is None, plan.choices) == (is_nested, ())
+
+
+def test_logs_below_the_snapshots_are_part_of_the_disk_if_the_zoo_cfg_says_so(tmp_path):
+    separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3), "/data/version-2")
+    for home in tmp_path.glob("s?"):
+        shutil.move(home / "logs/version-2", home / "data/version-2")
+    result = check(tmp_path)
+    assert (result.verdict, result.restart.with_unconfirmed_log_dirs) == ("holds", ())
 
 
 @pytest.mark.parametrize("name", ["data/version-2", "logs/version-2", "logs"])

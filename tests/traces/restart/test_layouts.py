@@ -14,6 +14,9 @@ pytestmark = pytest.mark.slow
 # Only the logs show that server 3 has more than server 1, whose snapshot is the newer one.
 SERVERS = [Server(SOME, 1, SOME[-1]), Server(), Server(ALL, 1)]
 CONFIG = format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n")
+CHECK_OF_LOG_DIR = (
+    "; on servers 1 and 3, go on only if the logs are in the version-2 of the dataLogDir in zoo.cfg"
+)
 # The server's folder, its dataDir and its dataLogDir.
 LAYOUTS = (
     ("s{}", "s{}", "s{}"),
@@ -62,6 +65,14 @@ def test_the_layout_does_not_change_the_plan(seed, source, tmp_path):
         assert (plan["steps"], plan["choices"], plan["doubts"][0]["kind"]) == ([], [], "unreadable input")
         assert moved.name in plan["doubts"][0]["detail"]
     else:
+        # Only `collect`, which merges the two folders, has followed the path to the logs.
+        has_check = seed % len(LAYOUTS) > 0
+        for procedure in (plan, plan["alternative"]):
+            first_step = procedure["steps"][0]
+            assert (CHECK_OF_LOG_DIR in first_step["text"]) == has_check
+            first_step["text"] = first_step["text"].replace(CHECK_OF_LOG_DIR, "")
+        if has_check:
+            plan["assumptions"].remove("the logs of servers 1 and 3 are in the dataLogDir that zoo.cfg names")
         assert (plan, plan["alternative"]["steps"][1]["source"]) == (expected, 3)
 
 
