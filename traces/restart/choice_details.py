@@ -8,7 +8,7 @@ from itertools import islice
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.disks.gaps import is_contradicted, list_epoch_changes
+from zabcheck.traces.disks.gaps import list_epoch_changes
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.restart.copies import list_holders
 from zabcheck.traces.restart.histories import HistoryComparer, OwnWrites
@@ -114,12 +114,20 @@ class ChoiceDescriber:
         # Only a text log or a probe may show the last epoch, and nothing shows its history.
         if self._ensemble.epochs.find_last_joined(()) > kept.current_epoch:
             return False
-        # Without the snapshot of a SNAP, the tree has records that the last epoch omitted.
-        if any(is_contradicted(kept, *change) for change in list_epoch_changes(kept)):
+        # Without the snapshot of a SNAP, the tree may have records that the last epoch omitted.
+        if self._ensemble.may_have_superseded_records(kept) and any(
+            start not in kept.digests.verified_epoch_starts for _, start in list_epoch_changes(kept)
+        ):
             return False
         # A disk that no choice keeps may have served later, if it is damaged or has joined a later epoch.
         supplied = (*self._ensemble.supplied, *self._ensemble.copies.folders)
-        joined = (each for each in supplied if each.possible_epoch > kept.current_epoch)
+        # After a restore, that epoch may have the same number.
+        joined = (
+            each
+            for each in supplied
+            if each.possible_epoch > kept.current_epoch
+            or (each.current_epoch == kept.current_epoch and not self._comparer.includes(kept, each))
+        )
         others = [each for each in (*self._holders, *joined) if not has_same_transactions(each)]
         return bool(others) and all(
             self._comparer.served_after(kept, each, self._all_copies) for each in others
