@@ -83,6 +83,7 @@ class RecoveryFacts:
     is_serving: bool = False
     removed: frozenset[int] = frozenset()  # from the configuration
     with_other_list: frozenset[int] = frozenset()  # than the ensemble's
+    behind_gaps: frozenset[int] = frozenset()  # see `log_gaps`
     repair: Advice | None = None
     reset: Reset | None = None
     plan: RecoveryPlan | None = None  # possibly withheld
@@ -106,6 +107,8 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return replace(action, further_remedies=tuple(further))
     if advice is None or not advice.changes_server:
         return advice
+    if not (advice := _avoid_gap(advice, outcome, facts)).changes_server:
+        return advice
     unseen = facts.unseen_tails if advice.kind is AdviceKind.START_PEER else ()
     advice = add_tails(advice, (*facts.tails, *unseen))
     if plan and plan.procedure:
@@ -115,6 +118,19 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return Advice(AdviceKind.BACK_UP_BEFORE_START)
     is_pending = facts.pending is not None and not facts.is_serving
     return replace(advice, needs_backup=is_pending or bool(advice.tails) or _is_at_risk(outcome))
+
+
+def _avoid_gap(advice: Advice, outcome: Outcome, facts: RecoveryFacts) -> Advice:
+    """Return a reset instead of a step after which a server could get a DIFF that skips transactions."""
+    started = advice.peers if advice.kind is AdviceKind.START_PEER else (advice.server,)
+    lagging = min(facts.behind_gaps.intersection(started), default=None)
+    if lagging is None or advice.kind is AdviceKind.RESYNC_FROM_LEADER:
+        return advice
+    remedy = None if advice.kind in STARTS else advice
+    reset = Advice(
+        AdviceKind.RESYNC_FROM_LEADER, lagging, outcome.serving_servers, is_preventive=True, remedy=remedy
+    )
+    return reset if facts.allows(reset) else Advice(AdviceKind.KEEP_STOPPED, peers=(lagging,))
 
 
 def would_start_server(outcome: Outcome, facts: RecoveryFacts) -> bool:

@@ -10,6 +10,7 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limit
 from zabcheck.formats.disk.epoch_files import CURRENT_EPOCH
 from zabcheck.traces.diagnosis.advice import RecoveryFacts, add_advice, would_start_server
 from zabcheck.traces.diagnosis.copies import add_lost_transactions
+from zabcheck.traces.diagnosis.log_gaps import find_servers_behind_gaps
 from zabcheck.traces.diagnosis.pending_reconfig import find_pending_reconfig
 from zabcheck.traces.diagnosis.recovery_plan import (
     build_plan,
@@ -145,6 +146,8 @@ def _collect_facts(outcome: Outcome, recording: OpenRecording, validator: Valida
         unseen_tails=list_unseen_tails(outcome, validator.final_histories, with_known_end),
         pending=find_pending_reconfig(outcome, validator.final_histories, members, validator.final_disks),
     )
+    if facts.is_serving and recording.members.switches.sends_log:
+        facts.behind_gaps = find_servers_behind_gaps(validator.final_disks, outcome.serving_servers)
     # The planner models one configuration and stops every server, so it cannot end a pending reconfiguration.
     pending = facts.pending if recording.files.disks and not facts.is_serving else None
     if pending and (facts.has_lost_disk or not _can_resume(pending, outcome, recording, validator)):

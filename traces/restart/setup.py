@@ -67,6 +67,8 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
         }
         if values:
             yield Doubt(DoubtKind.UNMODELED_SETTING, tuple(values), f"{key}={values[min(values)]}")
+    if observers := tuple(_list_lagging_observers_of_followers(recording, disks)):
+        yield Doubt(DoubtKind.UNMODELED_SETTING, observers, "observerMasterPort")
     for disk in disks:
         if disk.is_sound and (name := _find_duplicate_log(disk)):
             yield Doubt(DoubtKind.DUPLICATE_LOG, (disk.server,), name)
@@ -76,6 +78,16 @@ def check_setup(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[Dou
             yield Doubt(DoubtKind.UNREAD_FOLDER, (disk.server,), place)
         elif layout.misplaced:
             yield Doubt(DoubtKind.MISPLACED_FILES, (disk.server,), layout.misplaced)
+
+
+def _list_lagging_observers_of_followers(recording: OpenRecording, disks: Sequence[Disk]) -> Iterator[int]:
+    """Yield the observers that may get a DIFF from a follower's logs. The search has only those of the leader."""
+    newest = max((disk.last_zxid for disk in disks), default=0)
+    for disk in disks:
+        is_lagging_observer = disk.server not in recording.members.voters and 0 < disk.last_zxid < newest
+        settings = recording.files.settings.list_for(disk.server)
+        if is_lagging_observer and any("observerMasterPort" in each for each in settings):
+            yield disk.server
 
 
 def list_duplicate_ids(recording: OpenRecording) -> Iterator[Doubt]:

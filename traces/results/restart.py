@@ -148,7 +148,7 @@ class DoubtKind(StrEnum):
     ORACLE = "oracle quorum"
     """``oraclePath`` is set, which is not modeled."""
     UNMODELED_SETTING = "unmodeled setting"
-    """``db.autocreate``, ``datadir.autocreate`` or ``snapshot.trust.empty`` changes a start."""
+    """``db.autocreate``, ``datadir.autocreate``, ``snapshot.trust.empty`` or ``observerMasterPort`` changes a start."""
     MISSING_DIRECTORY = "missing directory"
     """A voter's data directory is missing."""
     DIFFERENT_DATA = "different data"

@@ -501,6 +501,35 @@ def test_a_tree_with_superseded_records_is_not_the_one_that_served_last(tmp_path
     assert {(each.source, each.served_last) for each in plan.choices} == {(1, False), (3, False)}
 
 
+@pytest.mark.parametrize("skips_epoch_end", [True, False])
+@pytest.mark.parametrize(
+    ("stopped_at", "gapped", "is_reset"), [(1, 2, True), (1, 3, True), (3, 3, False), (1, None, False)]
+)
+def test_no_server_starts_behind_a_gap_in_the_logs_of_a_serving_one(
+    stopped_at, gapped, is_reset, skips_epoch_end, tmp_path
+):
+    """A SNAP has delivered /c and /d, which a DIFF from those logs would skip."""
+    first = create_nodes(leader := Leader(), "/a", "/b", "/c", "/d")
+    if skips_epoch_end:
+        leader.start_epoch(first[-1])
+    later = create_nodes(leader, "/e", "/f")
+    serving_disks = [(first[-1], first[:2] if sid == gapped else first, later) for sid in (2, 3)]
+    write_parts(tmp_path, leader, (0, first[: stopped_at + 1]), *serving_disks)
+    probe(tmp_path, later[-1], s1=None, s2="follower", s3="leader")
+    advice = validate(tmp_path).advice
+    assert (advice.kind, advice.server) == (
+        (AdviceKind.RESYNC_FROM_LEADER, 1) if is_reset else (AdviceKind.START_PEER, None)
+    )
+
+
+@pytest.mark.parametrize(("setting", "is_copied"), [("", False), ("observerMasterPort=2191\n", True)])
+def test_a_lagging_observer_of_a_follower_gets_a_copy(setting, is_copied, tmp_path):
+    servers = [*[Server(ALL, 1)] * 3, Server(SOME, 1)]
+    result = check(write_ensemble(tmp_path, servers, format_config((1, 2, 3, 4), [4], extra=setting)))
+    copies = [step.servers for step in result.plan.procedure.steps if step.kind == "copy"]
+    assert (result.verdict, copies) == (("incomplete", [(4,)]) if is_copied else ("holds", []))
+
+
 def test_disks_on_which_a_plain_start_does_harm_are_not_healthy(tmp_path):
     """The logs of servers 2 and 3 have a gap, which a DIFF to server 1 would skip."""
     leader = Leader()
