@@ -124,10 +124,13 @@ def test_a_renamed_folder_is_the_disk_unless_something_contradicts_that(
         shutil.move(home / name, home / target.format(name))
         if leaves_empty:
             (home / name).mkdir()
-    assert (
-        check(shutil.make_archive(root, archive, root) if archive else root, transactions=0).verdict
-        == verdict
-    )
+    result = check(shutil.make_archive(root, archive, root) if archive else root, transactions=0)
+    if (name, verdict) == ("txn", "holds"):
+        # A changed dataLogDir leaves the same files, so the folder is the disk only for the plan.
+        assert list_doubts(result) == [("unread folder", (sid,)) for sid in sids]
+        assert result.plan.procedure.steps[0].with_unconfirmed_log_dirs == sids
+        verdict = "incomplete"
+    assert result.verdict == verdict
 
 
 def test_logs_that_end_with_a_leader_do_not_outweigh_a_later_copy(recorded, tmp_path):
