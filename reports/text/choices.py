@@ -118,7 +118,7 @@ def _describe_revival(loss: Loss, *, has_other_choices: bool) -> str:
         count = format_count(sum(each.count for each in loss.revived), "transaction")
         parts.append(f"keeps {count} ({format_ranges(loss.revived)}) that a later epoch may have discarded")
     if loss.extra_paths:
-        parts.append(f"keeps {format_paths(loss.extra_paths)}, which another tree has lost or deleted")
+        parts.append(f"keeps {format_paths(loss.extra_paths)}, which another tree lacks")
     return ", and ".join(parts)
 
 
