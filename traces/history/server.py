@@ -69,6 +69,7 @@ class Period(Struct, frozen=True):
     epoch: int | None = None
     election_zxid: int | None = None  # with which a leader was elected
     refusals: Mapping[int, Unreached] = {}  # by sid: the first connection that a peer refused
+    truncated_zxid: int | None = None  # to which a TRUNC has cut the log of a learner
 
     @property
     def time(self) -> float | None:

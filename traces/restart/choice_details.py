@@ -53,7 +53,7 @@ class ChoiceDescriber:
             each.current_epoch > kept.current_epoch and not each.is_whole for each in self._ensemble.supplied
         ):
             brought_back.is_complete = False  # the missing logs would show what that epoch has omitted
-        is_epoch_unknown = self._last_joined > kept.current_epoch and not successors
+        is_epoch_unknown = self._last_joined > self._ensemble.find_carrying_epoch(kept) and not successors
         doubtful_disks = filter(self._ensemble.may_have_superseded_records, self._ensemble.at_stake)
         if choice.loss.revived and (is_epoch_unknown or any(doubtful_disks)):
             brought_back.is_complete = False
@@ -97,7 +97,8 @@ class ChoiceDescriber:
         )
         if other is kept or (is_newest and kept not in self._copies):
             return False
-        has_later_epoch = other.current_epoch > kept.current_epoch and self._comparer.are_related(other, kept)
+        other_epoch, kept_epoch = map(self._ensemble.find_carrying_epoch, (other, kept))
+        has_later_epoch = other_epoch > kept_epoch and self._comparer.are_related(other, kept)
         # A shorter history stands for an epoch of which only a sign remains.
         has_unknown_epoch = self._last_joined > max(each.current_epoch for each in self._choices)
         return (
@@ -112,7 +113,7 @@ class ChoiceDescriber:
             return self._comparer.includes(kept, other) and self._comparer.includes(other, kept)
 
         # Only a text log or a probe may show the last epoch, and nothing shows its history.
-        if self._ensemble.epochs.find_last_joined(()) > kept.current_epoch:
+        if self._ensemble.epochs.find_last_joined(()) > self._ensemble.find_carrying_epoch(kept):
             return False
         # Without the snapshot of a SNAP, the tree may have records that the last epoch omitted.
         if self._ensemble.may_have_superseded_records(kept) and any(

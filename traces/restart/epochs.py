@@ -26,11 +26,9 @@ class Epochs:
         self._recording = recording
         zxids = {report.zxid or 0 for _, report in recording.list_served_zxids()}
         self.probed_commits = {*filter(get_counter, zxids)}
+        self._periods = [period for history in histories.values() for period in history.periods]
         self._served = {*map(get_epoch, zxids)} | {
-            period.epoch or 0
-            for history in histories.values()
-            for period in history.periods
-            if period.state is State.SERVING
+            period.epoch or 0 for period in self._periods if period.state is State.SERVING
         }
         lost = [
             each.old
@@ -55,6 +53,14 @@ class Epochs:
         if self._recording.is_standalone:  # it has no elections
             return 0
         return select_last_epoch(*epochs, *self._served)
+
+    def began_without(self, epoch: int, zxid: int) -> bool:
+        """Return whether an election or a TRUNC in the logs shows that an epoch omits an earlier transaction."""
+        elected = (period.election_zxid for period in self._periods if period.epoch == epoch)
+        # Older releases do not log the epoch that a TRUNC leads to. Its DIFF may bring transactions of later epochs.
+        truncated = filter(None, (period.truncated_zxid for period in self._periods))
+        ends = (*elected, *(each for each in truncated if get_epoch(each) == get_epoch(zxid)))
+        return any(end is not None and end < zxid for end in ends)
 
     def is_established_after(self, epoch: int, disks: Iterable[Disk]) -> bool:
         """Return whether one of the disks is from a later epoch that a quorum has joined."""

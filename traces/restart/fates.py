@@ -5,10 +5,10 @@ Otherwise the operator chooses. No file shows whether an omitted transaction was
 lost disk can leave the same ones.
 
 Suppose that only server 3 has the last transactions of epoch 1. The plan keeps them if no server has joined a later
-epoch. It is a choice if another server has joined epoch 2 without them, or if epoch 2 has purged the logs that show
-where it began and its tree has no write from the end of epoch 1. It is also a choice if only a copy has them, because
-the restore may be deliberate. Records that a SNAP superseded do not count. If its snapshot may be missing, only a
-digest or a commit shows that they were not superseded.
+epoch. It is a choice if another server has joined epoch 2 without them, even if the epoch file of server 3 also says 2,
+or if epoch 2 has purged the logs that show where it began and its tree has no write from the end of epoch 1. It is also
+a choice if only a copy has them, because the restore may be deliberate. Records that a SNAP superseded do not count. If
+its snapshot may be missing, only a digest or a commit shows that they were not superseded.
 """
 
 from __future__ import annotations
@@ -93,7 +93,7 @@ class Fates:
         members, epochs = ensemble.recording.members, ensemble.epochs
         holders = [disk for disk in self._at_stake if txn in self._histories[disk]]
         carriers = [disk for disk in holders if not self._may_be_superseded(txn, span, disk)]
-        epoch = max((disk.current_epoch for disk in carriers), default=get_epoch(span.last))
+        epoch = max(map(ensemble.find_carrying_epoch, carriers), default=get_epoch(span.last))
         witnesses = [
             disk
             for disk in self._at_stake
@@ -109,7 +109,8 @@ class Fates:
             return Fate.OMITTED
         if all(disk in ensemble.copies.folders for disk in holders):
             return Fate.ONLY_IN_COPY
-        joined = max(map(ensemble.copies.find_joined_epoch, carriers), default=epoch)
+        confirmed = (disk for disk in carriers if ensemble.find_carrying_epoch(disk) == disk.current_epoch)
+        joined = max(map(ensemble.copies.find_joined_epoch, confirmed), default=epoch)
         if epochs.find_last_joined([*ensemble.at_stake, *ensemble.copies.folders]) <= joined:
             return Fate.KEPT
         # The history of the later epoch is unknown, but it began with every commit. A range may end in proposals.

@@ -149,8 +149,15 @@ class _Check:
             is_continued = any(each > zxid for each in leader.digests.verified_epoch_starts)
             own_epoch = leader.current_epoch if is_continued else get_epoch(zxid)
             epoch = max((disk.current_epoch for disk in holders), default=own_epoch)
-            others = (disk for disk in self._supplied if disk.is_whole and disk not in holders)
-            if any(disk.current_epoch > epoch for disk in others):
+            others = [disk for disk in self._supplied if disk.is_whole and disk not in holders]
+            # An epoch file alone does not show that its epoch has what another disk of that epoch lacks.
+            is_disputed = (
+                holders
+                and all(get_epoch(disk.covered_or_logged_zxid) == get_epoch(zxid) < epoch for disk in holders)
+                and not self._ensemble.recording.members.is_quorum(frozenset(disk.server for disk in holders))
+                and any(disk.current_epoch == epoch and disk not in copies.folders for disk in others)
+            )
+            if is_disputed or any(disk.current_epoch > epoch for disk in others):
                 revived.add(zxid)
             is_only_in_copies = holders and all(disk in copies.folders for disk in holders)
             require(

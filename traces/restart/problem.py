@@ -21,6 +21,7 @@ from zabcheck.traces.restart.disks import WhatIf, apply_what_if, require_members
 from zabcheck.traces.restart.doubts import TreeComparer, compare_logs, list_limitations
 from zabcheck.traces.restart.epochs import Epochs
 from zabcheck.traces.restart.lost_znodes import find_better_tree, list_lacking, list_lost_creates
+from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.restart.server_lists import check_loaded_lists, list_without_config
 from zabcheck.traces.restart.setup import (
     check_setup,
@@ -130,6 +131,7 @@ class StoppedEnsemble:
         self._are_in_conflict = cache(lambda pair: self.are_in_conflict([*pair]))
         self._incomplete = {new.snapshot for old, new in marked.items() if new is not old}
         self.may_have_superseded_records = cache(may_have_superseded_records)
+        self.find_carrying_epoch = cache(self._find_carrying_epoch)
         self._lost_creates: dict[tuple[Source | None, int], list[str]] = {}
         self.recording, self.what_if, self.first = recording, what_if, tuple(first)
         self.disks = apply_what_if(self.found, what_if, self.reader)
@@ -192,6 +194,26 @@ class StoppedEnsemble:
                     for each in self.sources
                     if each.last_zxid >= end and each.current_epoch >= disk.current_epoch
                 )
+
+    def _find_carrying_epoch(self, disk: Disk) -> int:
+        """Return the last epoch that is known to have all transactions of a disk.
+
+        That is its ``currentEpoch``, unless it has no record of that epoch, and other evidence shows that the epoch
+        began with less. Only the logs of this disk may have been restored, or its epoch file edited.
+        """
+        end = disk.covered_or_logged_zxid
+        if not get_counter(end) or get_epoch(end) >= disk.current_epoch:
+            return disk.current_epoch
+        ranges = Ranges([*dict.fromkeys((disk, *self.at_stake))])
+        history = {*ranges.list_history(disk)}
+        holders = [each for each in self.supplied if history <= {*ranges.list_history(each)}]
+        if self.recording.members.is_quorum(frozenset(each.server for each in holders)):
+            return disk.current_epoch
+        is_omitted = self.epochs.began_without(disk.current_epoch, end) or any(
+            each.is_whole and each.current_epoch == disk.current_epoch and each not in holders
+            for each in self.supplied
+        )
+        return get_epoch(end) if is_omitted else disk.current_epoch
 
     def has_other_proof(self, zxid: int, holders: Sequence[Disk], quorums: QuorumVerifier) -> bool:
         """Return whether a probe, or the copies together with the holders, show the commit of a transaction."""

@@ -7,6 +7,7 @@ import pytest
 from tests.compatibility.plan_client import change_files
 from tests.real.diagnosis.disk import read_log
 from tests.traces.disks.test_only_copies import without, write_trees
+from tests.traces.outages import ServerLog
 from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check
@@ -69,6 +70,45 @@ def test_the_operator_chooses_if_a_point_is_open(servers, choices, tmp_path):
     plan = check(write_ensemble(tmp_path, servers)).plan
     assert summarize_choices(plan) == choices
     assert [list_epochs(each) for each in plan.choices if each.loss.revived] == [{2}]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("first", "second", "choices"),
+    [
+        (Server(SOME, 2), Server(SOME, 2), [(0, 5), (5, 0)]),
+        (Server(), Server(SOME, 2), [(0, 5), (5, 0)]),
+        (Server(), Server(LATER, 2), [(2, 5), (5, 0)]),
+        (Server(ALL, 2), Server(SOME, 2), []),
+        (Server(SOME, 1), Server(SOME, 1), []),
+    ],
+    ids=["idle epoch", "lost disk", "epoch with writes", "on a quorum", "lagging disks"],
+)
+def test_an_epoch_file_does_not_show_that_the_epoch_has_a_tail(first, second, choices, tmp_path):
+    """Only the logs of server 3 may have been restored, from before a TRUNC."""
+    result = check(write_ensemble(tmp_path, [first, second, Server(ALL, 2)]))
+    if choices:
+        assert (result.verdict != "holds", summarize_choices(result.plan)) == (True, choices)
+    else:
+        assert (result.plan.choices, result.plan.procedure.loss.ranges) == ((), ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("end", [SOME[-1], ALL[-1]], ids=["omitted", "continued"])
+@pytest.mark.parametrize("role", ["leader", "follower"])
+def test_a_server_log_shows_that_an_epoch_omits_the_tail_of_the_only_disk(role, end, tmp_path):
+    folder, log = write_ensemble(tmp_path, [Server(), Server(), Server(ALL, 2)]), ServerLog(3)
+    if role == "leader":
+        log.start(end)
+        log.lead(2)
+    else:
+        log.start(ALL[-1] + 1)
+        log.say("QuorumPeer", "FOLLOWING")
+        log.say("Learner", f"Truncating log to get in sync with the leader {end:#x}")
+    (folder / "s3/zookeeper.log").write_text("".join(log.lines))
+    plan = check(folder).plan
+    is_omitted = end == SOME[-1]
+    assert (plan.needs_choice, plan.procedure is None, plan.doubts) == (is_omitted, is_omitted, ())
 
 
 @pytest.mark.slow

@@ -16,6 +16,7 @@ from tests.traces.rules.test_replicas import create_nodes
 from zabcheck.traces.restart.copies import Copies
 from zabcheck.traces.restart.fates import Fates
 from zabcheck.traces.restart.planner import _Planner
+from zabcheck.traces.restart.problem import StoppedEnsemble
 from zabcheck.traces.restart.steps import StepWriter
 
 
@@ -33,6 +34,7 @@ def write(folder, name):
         "tail": TAIL,
         "two logs": [Server(SOME, 1), Server(), Server(ALL + zxids(2, 3), 2)],
         "discarded": [Server(SOME, 2), Server(SOME, 2), Server(ALL, 1)],
+        "restored log": [Server(SOME, 2), Server(SOME, 2), Server(ALL, 2)],
         "torn": [Server(SOME, 1), Server(SOME, 1), tear(ALL)],
         "two histories": [Server(ALL, 1), Server(ALL, 1), other],
     }
@@ -67,6 +69,13 @@ MUTANTS = {
         Fates._decide,
         "if witnesses:",
         "if witnesses: return Fate.KEPT\n    if witnesses:",
+        "bring back",
+    ),
+    "an epoch file is trusted": (
+        "restored log",
+        StoppedEnsemble._find_carrying_epoch,
+        "if is_omitted else",
+        "if False else",
         "bring back",
     ),
     "a copy counts as old": (
