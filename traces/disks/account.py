@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from array import array
+from bisect import bisect_left
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -227,6 +228,7 @@ class DiskReader:
     histories: Mapping[int, ServerHistory]
     real_build: RealBuild | None = None
     _snapshot_ends: dict[Source, int] = field(default_factory=dict, init=False, repr=False)
+    _last_writes: dict[Source, int] = field(default_factory=dict, init=False, repr=False)
 
     def read_all(self) -> dict[int, Disk]:
         """Return the disk of each member, and of each other server that has files."""
@@ -305,6 +307,8 @@ class DiskReader:
         snapshot = newest.event if (newest := directory.newest_valid_snapshot) else None
         named = int(snapshot.zxid) if snapshot else 0
         covered = find_snapshot_start(named, snapshot.digest_zxid if snapshot else None)
+        if newest and covered and not get_counter(covered):
+            covered = self._find_unlogged_write(files, newest) or covered
         logs = [log for _, log in sort_by_zxid(files, "log")]
         runs = index_logs(logs, lambda count: report_progress(f"indexing server {server}, {count:,} records"))
         links = find_links(runs, [each.event.zxid for each in directory.snapshots], {named: covered})
@@ -347,6 +351,36 @@ class DiskReader:
             and (each.event.digest_zxid is not None or get_epoch(each.event.zxid) == 0 < disk.current_epoch)
         )
         return max((self._find_snapshot_end(disk.files, each) for each in skipped), default=0)
+
+    def _find_unlogged_write(self, files: Sequence[Source], snapshot: SnapshotSummary) -> int:
+        """Return the last write in a snapshot from the start of an epoch, if no supplied file reaches it; else 0.
+
+        An idle leader sends such a snapshot, and neither its name nor a digest says where the earlier epoch ended. The
+        znodes give only a lower bound, which must not replace the end that a log shows.
+        """
+        source = next(file for file in files if file.basename == snapshot.name)
+        if source not in self._last_writes:
+            with suppress(UnreadableError):
+                written = list_written_zxids(build_trees(TreeInput(source))[0].tree.packed)
+                self._last_writes[source] = max(
+                    written[: bisect_left(written, snapshot.event.zxid)], default=0
+                )
+        write = self._last_writes.get(source, 0)
+        is_reached = not write or any(
+            write <= end for end in self._supplied_ends if get_epoch(end) == get_epoch(write)
+        )
+        return 0 if is_reached else write
+
+    @cached_property
+    def _supplied_ends(self) -> set[int]:
+        """The zxids that the logs and the names of the snapshots reach, in all disks and copies."""
+        ends = set[int]()
+        for layout in self.recording.layouts.values():
+            for files in (layout.files, *layout.copies.values()):
+                logs = [log for _, log in sort_by_zxid(files, "log")]
+                ends.update(run.last for run in index_logs(logs, lambda _count: None))
+                ends.update(zxid for zxid, _ in sort_by_zxid(files, "snapshot"))
+        return ends
 
     def _find_snapshot_end(self, files: Sequence[Source], snapshot: SnapshotSummary) -> int:
         """Return `Disk.snapshot_end`. Without a digest, the znodes show it."""

@@ -9,7 +9,7 @@ from tests.compatibility.plan_client import change_files
 from tests.traces.disks.test_only_copies import without
 from tests.traces.ingest.test_stored_forms import replace_by_tar
 from tests.traces.outages import serving
-from tests.traces.replica_files import Leader
+from tests.traces.replica_files import Leader, encode_snapshot, write_file
 from tests.traces.restart.drawn.loader import Image
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_fates import LATER, add_copy, list_epochs, summarize_choices, write_parts
@@ -875,3 +875,43 @@ def test_a_damaged_snapshot_that_is_ahead_of_all_logs_is_no_pass(is_logged_elsew
     snapshot.write_bytes(snapshot.read_bytes()[:-20])
     doubts = [each.kind for each in check(tmp_path).plan.doubts]
     assert doubts == ([] if is_logged_elsewhere else ["later file"])
+
+
+def write_idle_snapshot(home, leader):
+    """Write what an idle leader of epoch 2 sends by SNAP. Neither its name nor a digest shows the last transaction."""
+    write_file(home, f"snapshot.{2 << 32:x}", encode_snapshot(leader.tree, None))
+    for name in ("acceptedEpoch", "currentEpoch"):
+        write_file(home, name, b"2")
+
+
+@both
+@pytest.mark.parametrize("change", ["create", "delete"])
+def test_a_copy_from_the_start_of_an_epoch_has_the_writes_that_its_znodes_show(change, has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b")
+    leader.commit(leader.create("/c") if change == "create" else leader.delete("/b"))
+    write_parts(tmp_path, leader, *[(0, first)] * 3)
+    write_idle_snapshot(tmp_path / "s1/backup", leader)
+    result = check(tmp_path)
+    counts = sorted(each.steps[-1].znode_count for each in result.plan.choices)
+    assert (result.verdict, result.plan.procedure) == ("incomplete", None)
+    assert counts == ([7, 8] if change == "create" else [6, 7])
+
+
+@both
+def test_a_fallback_keeps_a_disk_from_the_start_of_an_epoch(has_digests, tmp_path):
+    first = create_nodes(leader := Leader(has_digests=has_digests), "/a", "/b")
+    last = create_nodes(leader, "/c")[-1]
+    write_parts(tmp_path, leader, (0,), (0, first), (0, first))
+    write_idle_snapshot(tmp_path / "s1", leader)
+    (fallback,) = check(tmp_path).plan.choices
+    assert (fallback.source, fallback.loss.after, fallback.steps[-1].znode_count) == (1, last, 8)
+
+
+def test_the_znodes_of_a_snapshot_do_not_shorten_an_epoch_whose_end_is_logged(tmp_path):
+    logged = [*create_nodes(leader := Leader(), "/a"), leader.commit(leader.close_session(7))]
+    write_parts(tmp_path, leader, *[(0, logged)] * 3)
+    write_idle_snapshot(tmp_path / "s1", leader)
+    for sid in (2, 3):
+        for name in ("acceptedEpoch", "currentEpoch"):
+            write_file(tmp_path / f"s{sid}", name, b"2")
+    assert check(tmp_path).verdict == "holds"
