@@ -1,7 +1,7 @@
 """Finds the zxids that stand for two transactions, as they do after a reset or a restore of a quorum.
 
 A transaction has one time, which its record has, and which it leaves in the Stat of each znode that it writes. So a
-snapshot can show a fork although the logs were purged.
+snapshot can show a fork although the logs were purged. A delete shows one only if the other history's log has its zxid.
 """
 
 from __future__ import annotations
@@ -12,8 +12,9 @@ from itertools import product, starmap
 from operator import itemgetter
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.transactions import TXN_HEADER, decode_txn
+from zabcheck.formats.transactions import TXN_HEADER, DeleteTxn, decode_txn, get_type_name
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.disks.account import FINGERPRINT_SIZE
 from zabcheck.traces.disks.equal_records import find_different_record
@@ -23,6 +24,7 @@ from zabcheck.traces.readers.supervision import report_progress
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
+    from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -36,10 +38,14 @@ def find_fork(one: Disk, other: Disk) -> int | None:
 
     A disk that was put together from two histories has a fork with itself.
     """
-    times = _read_write_times(one)
+    stats = _read_stats(one)
+    times = _list_write_times(stats)
     forks = [*_compare_with_log(times, other)]
     if one is not other:
-        other_times = _read_write_times(other)
+        other_stats = _read_stats(other)
+        other_times = _list_write_times(other_stats)
+        forks += _compare_deletes(stats, other_stats, other)
+        forks += _compare_deletes(other_stats, stats, one)
         forks += (zxid for zxid, time in times.items() if other_times.get(zxid, time) != time)
         forks += _compare_with_log(other_times, one)
         forks += list_different_records(one, other)
@@ -95,7 +101,7 @@ def has_reversed_times(older: Disk, newer: Disk) -> bool:
 
     def list_times(disk: Disk, zxids: Iterable[int]) -> Iterator[tuple[int, int]]:
         logged = ((zxid, time) for zxid in zxids if (time := read_time(disk, zxid)) is not None)
-        both = (*logged, *_read_write_times(disk).items())
+        both = (*logged, *_list_write_times(_read_stats(disk)).items())
         return ((zxid, time) for zxid, time in both if get_epoch(zxid) == get_epoch(end))
 
     own = (time for zxid, time in list_times(older, [end]) if zxid <= end)
@@ -118,15 +124,39 @@ def decode_segments(segments: Iterable[LogSegment]) -> Iterator[DecodedTxn]:
         yield decode_txn(payload, "a transaction")
 
 
-def _read_write_times(disk: Disk) -> dict[int, int]:
-    """Return the time of each transaction that the tree shows, by zxid."""
-    times: dict[int, int] = {}
+def _read_stats(disk: Disk) -> dict[str, StatPersisted]:
     with suppress(UnreadableError):
-        for path, stat in disk.read_stats().items():
-            if not path.startswith(SYSTEM_PREFIX):
-                times[stat.czxid], times[stat.mzxid] = stat.ctime, stat.mtime
+        return {path: stat for path, stat in disk.read_stats().items() if not path.startswith(SYSTEM_PREFIX)}
+    return {}
+
+
+def _list_write_times(stats: Mapping[str, StatPersisted]) -> dict[int, int]:
+    """Return the time of each transaction that a tree shows, by zxid."""
+    times: dict[int, int] = {}
+    for stat in stats.values():
+        times[stat.czxid], times[stat.mzxid] = stat.ctime, stat.mtime
     times.pop(0, None)
     return times
+
+
+def _compare_deletes(
+    stats: Mapping[str, StatPersisted], other_stats: Mapping[str, StatPersisted], other: Disk
+) -> Iterator[int]:
+    """Yield the zxids at which a tree has deleted a znode that ``other`` still has, if its record there is no delete.
+
+    A delete leaves no time, but it leaves a pzxid that is not the czxid of a child.
+    """
+    created = {stat.czxid for stat in stats.values()}
+    deletes = {
+        parent.pzxid
+        for path, stat in other_stats.items()
+        if path not in stats and (parent := stats.get(get_parent_path(path))) and stat.czxid < parent.pzxid
+    }
+    for zxid in deletes - created:
+        for txn in decode_segments(clip_runs(other.runs, zxid, zxid)):
+            has_delete = any(isinstance(each, DeleteTxn) for each in txn.effective_operations)
+            if not (has_delete or get_type_name(txn.type) == "closeSession"):
+                yield zxid
 
 
 def _compare_with_log(times: Mapping[int, int], disk: Disk) -> Iterator[int]:

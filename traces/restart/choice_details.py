@@ -57,7 +57,9 @@ class ChoiceDescriber:
         doubtful_disks = filter(self._ensemble.may_have_superseded_records, self._ensemble.at_stake)
         if choice.loss.revived and (is_epoch_unknown or any(doubtful_disks)):
             brought_back.is_complete = False
-        rivals = () if given_up.all_paths else self._ensemble.list_rivals(kept)
+        # Only the trees show a delete that no log has.
+        are_all_named = given_up.all_paths and given_up.is_complete
+        rivals = () if are_all_named else self._ensemble.list_rivals(kept)
         extra = {path for each in rivals for path in list_lacking(each, kept)} - brought_back.all_paths.keys()
         is_difference_named = given_up.logged or given_up.all_paths or brought_back.all_paths or extra
         if choice.loss.is_other_history and not is_difference_named:

@@ -13,7 +13,12 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH
 from zabcheck.formats.zxids import get_counter, make_zxid
-from zabcheck.traces.disks.forks import has_reversed_times, have_different_records, list_different_records
+from zabcheck.traces.disks.forks import (
+    find_fork,
+    has_reversed_times,
+    have_different_records,
+    list_different_records,
+)
 from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.disks.unconfirmed_records import list_unconfirmed_records
 from zabcheck.traces.disks.unlinked import (
@@ -79,7 +84,12 @@ class TreeComparer:
             cleared = {each.server for each in trees.replicas} - accused
         self._cleared |= {disk.snapshot for key, disk in compared.items() if key in cleared}
         lost = LoadFaults(tuple(each.path for each in trees.differences))
-        wrong = [disk for key, disk in compared.items() if key in trees.incomplete_servers]
+        suspects = [disk for key, disk in compared.items() if key in trees.incomplete_servers]
+        # A tree of another history has not lost the znodes that it lacks.
+        others = [disk for disk in compared.values() if disk.last_zxid and disk not in suspects]
+        wrong = [
+            disk for disk in suspects if not others or any(find_fork(disk, each) is None for each in others)
+        ]
         return {disk: disk.add_damage(lost) if disk in wrong else disk for disk in disks}
 
     @classmethod

@@ -915,3 +915,30 @@ def test_the_znodes_of_a_snapshot_do_not_shorten_an_epoch_whose_end_is_logged(tm
         for name in ("acceptedEpoch", "currentEpoch"):
             write_file(tmp_path / f"s{sid}", name, b"2")
     assert check(tmp_path).verdict == "holds"
+
+
+@both
+@pytest.mark.parametrize("is_reused", [True, False])
+def test_a_copy_without_logs_shows_a_delete_whose_zxid_was_used_again(is_reused, has_digests, tmp_path):
+    earlier, leader = Leader(has_digests=has_digests), Leader(has_digests=has_digests)
+    create_nodes(earlier, "/a", "/b")
+    deleted = earlier.commit(earlier.delete("/a"))
+    logged = create_nodes(leader, "/a", "/b")
+    logged.append(leader.commit(leader.create("/c") if is_reused else leader.delete("/a")))
+    write_parts(tmp_path, leader, *[(0, logged + create_nodes(leader, "/d"))] * 3)
+    earlier.write_snapshot(tmp_path / "s1/backup", deleted)
+    result = check(tmp_path)
+    undone = [each.loss.extra_paths for each in result.plan.choices if not each.folder]
+    assert (result.verdict, undone) == (("incomplete", [("/a", "/c")]) if is_reused else ("holds", []))
+
+
+def test_a_choice_names_the_znodes_whose_deletes_only_another_snapshot_has(tmp_path):
+    first = create_nodes(earlier := Leader(), "/a", "/b")
+    earlier.commit(earlier.set_data("/b", b"new"))
+    deleted = earlier.commit(earlier.delete("/a"))
+    create_nodes(leader := Leader(), "/a", "/b")
+    leader.start_epoch(first[-1])
+    write_parts(tmp_path, leader, (0,), *[(0, first, create_nodes(leader, "/c"))] * 2)
+    earlier.write_snapshot(tmp_path / "s1", deleted)
+    loss = next(each.loss for each in check(tmp_path).plan.choices if each.source != 1)
+    assert (loss.paths, loss.extra_paths) == (("/b",), ("/a",))
