@@ -142,22 +142,25 @@ def test_the_example_passes_without_a_contradiction_and_a_shared_warning_appears
     assert "Warning: [1] no release" in screen
 
 
-def test_the_warning_of_a_harmful_start_is_kept_and_cached(capsys, request):
+def test_a_harmful_start_is_not_healthy_and_every_report_has_its_warning(capsys, request):
     folder = write_ensemble(Path("risky"), [Server(SOME, 1), Server(ALL, 1), Server(ALL, 1)])
     shutil.rmtree(folder / "s2/version-2")
     (folder / "s2/version-2").mkdir()
-    outcome = RecordingFixture(folder, {"release": "3.9.5"}, item=request.node).healthy()
+    recording = RecordingFixture(folder, {"release": "3.9.5"}, item=request.node)
+    with pytest.raises(pytest.fail.Exception, match="inconclusive: a start without the plan can do harm"):
+        recording.healthy()
+    outcome = recording.outcome
     (warning,) = (each.text for each in outcome.caveats if "would lose" in each.text)
     assert ("caveat", f"Warning: {warning}") in request.node.user_properties
     assert ("restart_risk", warning) in request.node.user_properties
-    assert main(["validate", "risky", "--release", "3.9.5", "--json", "v.json"]) == 0
+    assert main(["validate", "risky", "--release", "3.9.5", "--json", "v.json"]) == 3
     assert warning in flatten(capsys.readouterr().out)
     caveats = json.loads(Path("v.json").read_bytes())["caveats"]
     assert caveats == list(map(str, outcome.caveats))
     for _ in range(2):
         table = '[[validate]]\nrecordings = "risky"\nrelease = "3.9.5"\nexpect = "healthy"\n'
         status, (cell,) = run_gate(table, capsys)
-        assert (status, cell["caveats"], cell["restart_risks"]) == (0, caveats, [warning])
+        assert (status, cell["caveats"], cell["restart_risks"]) == (3, caveats, [warning])
         assert any(rule == "next start" and warning in message for rule, message in list_sarif_warnings())
 
 
