@@ -31,7 +31,7 @@ RELEASE = Path(__file__).parent / "data/53db6445"
 SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
 LATER_SEARCHES = {
     f"{release}-{name}": (RELEASE.with_name(release), name, search)
-    for release in ("892652c8", "50ce8322", "61f551c8", "05ed105f")
+    for release in ("892652c8", "50ce8322", "61f551c8", "05ed105f", "82507799")
     for name, search in json.loads(
         (RELEASE.with_name(release) / "checkpoints/index.json").read_bytes()
     ).items()

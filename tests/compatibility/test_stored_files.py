@@ -25,7 +25,7 @@ from zabcheck.traces import jsonl
 DATA = Path(__file__).parent / "data"
 MODEL = VIOLATION.removesuffix(" --property P1s")
 TRACKS = {"client/client": 1, "s1/log": 32, "s2/log": 39, "s1/disk": 5, "s2/disk": 5}
-RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322", "61f551c8", "05ed105f")
+RELEASES = ("74528c5", "a4ecc25", "53db6445", "892652c8", "50ce8322", "61f551c8", "05ed105f", "82507799")
 
 
 def written_since(first):
@@ -167,6 +167,7 @@ def test_gate_file_of_a_project_lists_its_checks(release):
     status, output = run("gate gate.toml --list")
     assert status == 0
     assert output.replace("zabcheck check ", "").splitlines() == [
+        *(["job_queue.py  # holds"] if Path("job_queue.py").exists() else []),
         "lock_model.py  # holds",
         *(["network_model.py  # holds"] if Path("network_model.py").exists() else []),
         "printer.py:work --crashes 1  # holds",
