@@ -5,8 +5,8 @@ interfaces, whereas this server listens on loopback only.
 
 ``4lw.commands.whitelist`` defaults to ``srvr``. Any positive ``autopurge.purgeInterval`` purges after each snapshot.
 A learner that is more than 500 transactions behind gets a DIFF only if the log files are within the fraction
-``snapshotSizeFactor`` of the snapshot's size; 0 means always, and -1 never. ``extendedTypesEnabled=true`` limits server
-ids to 254.
+``snapshotSizeFactor`` (default 0.33) of the snapshot's size; 0 means always, and -1 never.
+``extendedTypesEnabled=true`` limits server ids to 254.
 """
 
 from __future__ import annotations

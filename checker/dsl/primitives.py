@@ -430,8 +430,8 @@ class Cell(Generic[T]):
         """Return the in-flight messages that a value of this cell holds, oldest first; none, except in a channel.
 
         Diagrams find messages through this method. A message counts as received if the step that removes it also read
-        it, unless that step is a fault that changes no actor's state. Otherwise it is lost. The last two keys on the
-        cell's path are the receiver and the sender.
+        it, unless that step is a fault that changes no actor's state. Otherwise it is lost. Its arrow connects the
+        last two actors among the keys on the cell's path, and the steps that send messages determine the direction.
         """
         return ()
 

@@ -1,7 +1,8 @@
 """A client connection: framing, the session handshake and response ordering (``NIOServerCnxn``).
 
 Responses are sent in request order. A read waits until the same client's earlier writes are applied
-(``CommitProcessor``), but does not wait for the writes of other clients.
+(``CommitProcessor``), but does not wait for the writes of other clients. The server stops reading from a client that
+has 1,000 pending requests, 8 MiB of them, or too many unread responses.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Judges the archives that are not read, because they are nested or have an unsupported compression.
 
 Such an archive is an unusable file, unless something shows that it cannot matter: it is a jar or an older text log, or
-it is a tar or zip archive that is small enough for `read_members` and has no evidence. If it may hold a server's disk,
-no copy takes the disk's place.
+it is a tar or zip archive that has no evidence and is small enough for `read_members` (96 MiB and 10,000 files when
+unpacked). If it may hold a server's disk, no copy takes the disk's place.
 """
 
 from __future__ import annotations
