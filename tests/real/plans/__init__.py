@@ -15,7 +15,7 @@ in `validate`'s input, and must not bring back one that only a copy has. A choic
 or takes from a copy, and the live tree must agree with its paths and its znode count. Markers are only some of the
 writes, so they give only bounds for a choice's numbers of writes and their times. A loss is *avoidable* if one source
 has all those markers, and no choice offers to keep them. A source is a disk, a backup, or a snapshot combined with a
-damaged server's transaction logs.
+damaged server's transaction logs. A plan also fails if it leaves two leaders, a reused epoch or differing trees.
 
 With `record --one-disk`, exactly one disk is lost, damaged or lagging, and no epoch follows. At least 90 % of these
 incidents must get a plan that is neither a choice nor a fallback, and none may lose an acknowledged marker.
