@@ -14,6 +14,7 @@ import pytest
 
 import zabcheck as api
 from zabcheck.checker import Options, UsageError, state_machine
+from zabcheck.model_imports import _left_on_path
 from zabcheck.model_loader import load_model
 
 MODEL = """\
@@ -81,6 +82,8 @@ def _isolate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     path = [*sys.path]
+    # A computed import may name any module, so a clash among the directories of earlier tests would refuse its model.
+    sys.path[:] = [entry for entry in path if id(entry) not in _left_on_path]
     yield
     monkeypatch.undo()
     sys.path[:] = path
