@@ -64,7 +64,7 @@ test-refinement: .venv/tests  ## refinement with two crashes and two writes
 
 # Other golden cases read the files that these tests generate.
 REWRITE_FIRST := tests/conformance/builds/test_generate.py tests/traces/ingest/test_bundled.py tests/gate/test_schema.py \
-	tests/docs/test_recordings.py tests/docs/test_reference.py tests/compatibility/test_surface.py
+	tests/docs/test_recordings.py tests/docs/test_reference.py
 
 rewrite: .venv/tools  ## regenerate every recorded and generated file; read the diff afterwards
 	$(DEV) -m pytest -q --rewrite -m golden $(REWRITE_FIRST)

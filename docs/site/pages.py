@@ -47,6 +47,10 @@ API_MODULES = {
     "zabcheck.testing": "Support for tests and kazoo code",
     "zabcheck.implementation.local.ensemble": "A local ensemble with fault injection",
 }
+# The options of mkdocstrings for each of these modules that also defines internal names.
+API_OPTIONS = {
+    "zabcheck.implementation.local.ensemble": '{members: [LocalEnsemble], filters: ["!^_", "!^states?$"]}',
+}
 
 
 def write_pages(site: Path) -> None:
@@ -76,7 +80,8 @@ def write_pages(site: Path) -> None:
     for module, introduction in API_MODULES.items():
         page = site / f"reference/{module}.md"
         page.parent.mkdir(exist_ok=True)
-        page.write_text(f"# {module}\n\n{introduction}.\n\n::: {module}\n", encoding="utf-8")
+        options = f"    options: {API_OPTIONS[module]}\n" if module in API_OPTIONS else ""
+        page.write_text(f"# {module}\n\n{introduction}.\n\n::: {module}\n{options}", encoding="utf-8")
 
 
 def _link_to_listing(link: re.Match[str]) -> str:

@@ -1,7 +1,4 @@
-"""A program that carries out the JSON steps of a recovery plan, as it was written for release 0.5.0.
-
-Never edit `change_files` or `follow`: the plans of every later release must work with them.
-"""
+"""A program that carries out the JSON steps of a recovery plan, as the manual describes them."""
 
 from __future__ import annotations
 

@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import pkgutil
 from collections import Counter
 from importlib import import_module
 from itertools import product
@@ -9,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-import zabcheck
-from tests.compatibility.released_names import MISSING, list_sources, look_up
+import zabcheck.model
+import zabcheck.testing.kazoo
 from zabcheck.checker.dsl.class_names import find_stable_name, read_rows
 from zabcheck.checker.dsl.values import LEAF_TYPES, get_stable_class_name
 
@@ -22,6 +23,19 @@ LISTED = [
 ]
 # Release 0.2.0 gave each of these names to two classes, which no shipped model has in one state.
 SHARED = {"zabcheck.model.transaction.Zxid": 2, "zabcheck.model.zookeeper.synchronization.Plan": 2}
+
+
+def look_up(reference):
+    """Return the class that ``module:name`` refers to, or ``None`` if it has moved or is gone."""
+    try:
+        return pkgutil.resolve_name(reference)
+    except (ModuleNotFoundError, AttributeError):
+        return None
+
+
+def list_modules(package):
+    inner = pkgutil.walk_packages(package.__path__, f"{package.__name__}.")
+    return [package.__name__, *(module.name for module in inner)]
 
 
 def is_value_class(cls):
@@ -47,8 +61,7 @@ def test_every_value_class_of_a_shipped_model_has_a_row():
     listed = {(module, name) for module, name, _ in LISTED}
     unlisted = [
         f"{module}:{cls.__qualname__}"
-        for module in list_sources(Path(zabcheck.__file__).parent)
-        if module.startswith(("zabcheck.model.", "zabcheck.testing.kazoo."))
+        for module in (*list_modules(zabcheck.model), *list_modules(zabcheck.testing.kazoo))
         for cls in vars(import_module(module)).values()
         if isinstance(cls, type) and cls.__module__ == module and is_value_class(cls)
         if (module, cls.__qualname__) not in listed
@@ -65,9 +78,9 @@ def test_released_classes_keep_their_stored_names():
     in_use = {stored for _, _, stored in LISTED}
     for reference, stored in RELEASED.items():
         cls = look_up(reference)
-        if cls is not MISSING:
+        if cls is not None:
             assert get_stable_class_name(cls) == stored
-        if stored in in_use and (cls is not MISSING or stored not in SHARED):
+        if stored in in_use and (cls is not None or stored not in SHARED):
             assert find_stable_name(*reference.split(":")) == stored, "keep the former module in the row"
 
 
