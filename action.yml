@@ -68,8 +68,7 @@ runs:
         own_version=$(sed -n 's/^__version__ = "\(.*\)"/\1/p' "$GITHUB_ACTION_PATH/src/zabcheck/__init__.py")
         if [ -n "$VERSION" ] && [ -n "$REPOSITORY" ]; then
           if [[ $VERSION =~ ^[0-9]+\.[0-9] ]]; then ref=v$VERSION; else ref=$VERSION; fi
-          # Releases before 0.2.0 do not depend on kazoo and greenlet.
-          python -P -m pip install --only-binary=z3-solver "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref" kazoo greenlet
+          python -P -m pip install --only-binary=z3-solver "git+$GITHUB_SERVER_URL/$REPOSITORY@$ref"
         elif [ -z "$VERSION" ] || [ "${VERSION#v}" = "$own_version" ]; then
           python -P -m pip install --only-binary=z3-solver "$GITHUB_ACTION_PATH"
         else

@@ -291,7 +291,7 @@ PLAN_CHOICE: Keys = (
 )
 PLAN_LOSS: Keys = (
     *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
-    *(JsonKey("after", is_text=True), "avoided_by", JsonKey("revived", ZXID_RANGE), "extra_paths"),
+    *(JsonKey("after", is_text=True), JsonKey("revived", ZXID_RANGE), "extra_paths"),
     *(JsonKey("given_up", PLAN_WRITES), JsonKey("brought_back", PLAN_WRITES)),
 )
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.message_flow import list_actors
 from zabcheck.checker.dsl.report_data import ImportantNarration, ProblemStatus
-from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.result import Trace
 
-__all__ = ["Lifecycle", "LifecycleEvent", "Standing", "build_lifecycle", "build_lifecycles"]
+__all__ = ["Lifecycle", "LifecycleEvent", "build_lifecycle", "build_lifecycles"]
 
 
 def build_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Lifecycle | None:

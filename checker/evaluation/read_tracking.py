@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.values import Exact, IdentityCache
 from zabcheck.checker.errors import locate_function
 from zabcheck.checker.evaluation.operation_names import OperationNames
-from zabcheck.checker.evaluation.operation_names import get_operation_name as get_operation_name  # noqa: PLC0414 - has an old name here
 
 if TYPE_CHECKING:
     from collections.abc import Callable

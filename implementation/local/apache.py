@@ -12,7 +12,7 @@ from xml.sax.saxutils import escape
 
 from zabcheck.checker import UsageError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
-from zabcheck.implementation.local.jars import MAIN_CLASS_ENTRY, build_classpath, detect_release
+from zabcheck.implementation.local.jars import build_classpath, detect_release
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -23,7 +23,6 @@ __all__ = [
     "EXTRA_SETTINGS",
     "JAVA_EXCEPTION",
     "LOG4J_PROPERTIES",
-    "MAIN_CLASS_ENTRY",
     "ApacheEnsemble",
     "build_classpath",
     "build_java_command",

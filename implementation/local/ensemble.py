@@ -108,7 +108,7 @@ class LocalEnsemble:
             )
 
     def require_started(self, *sids: int) -> None:
-        """Wait until the given servers, or all, respond; raise `ServerError` if one has exited or failed to start."""
+        """Wait until the given servers, or all, respond; raise `UsageError` if one has exited or failed to start."""
         deadline = time.monotonic() + START_TIMEOUT
         for sid in sids or self.layout.sids:
             while (
@@ -117,7 +117,7 @@ class LocalEnsemble:
                 and time.monotonic() < deadline
             ):
                 time.sleep(0.05)
-        ended = self._find_exit_reasons()
+        ended = self.ended()
         if failed := [f"server {sid} did not start: {ended[sid]}" for sid in sids or ended if sid in ended]:
             raise ServerError("; ".join(failed))
 
@@ -209,10 +209,6 @@ class LocalEnsemble:
 
     def ended(self) -> dict[int, str]:
         """Return the reason, by server id, for each server that has exited by itself or could not start."""
-        return self._find_exit_reasons()
-
-    def _find_exit_reasons(self) -> dict[int, str]:
-        """Implement `ended`, whose return type the compatibility subclass overrides."""
         exited = {
             sid: self._describe_exit(sid, process.returncode)
             for sid, process in self._processes.items()
@@ -243,7 +239,7 @@ class LocalEnsemble:
         """Return a server's state, querying it with ``srvr`` under a short timeout if it is running."""
         epoch = self._read_current_epoch(sid)
         if not self._is_running(sid):
-            return ServerState(sid, "down", epoch=epoch, reason=self._find_exit_reasons().get(sid))
+            return ServerState(sid, "down", epoch=epoch, reason=self.ended().get(sid))
         if sid in self._paused:
             return ServerState(sid, "paused", epoch=epoch)
         fields = dict(
@@ -266,7 +262,7 @@ class LocalEnsemble:
     def settle(self, seconds: float = 30.0) -> int:
         """Wait until there is one leader and all running servers are serving; return the leader's id.
 
-        Raises `ServerError` if that takes more than ``seconds``.
+        Raises `UsageError` if that takes more than ``seconds``.
         """
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:

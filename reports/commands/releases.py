@@ -120,17 +120,9 @@ def _name_worst(bugs: Sequence[Bug], limit: int) -> str:
     return join_with_and([*names, *more]) or "no cataloged bug"
 
 
-def print_release(
-    console: Console,
-    release: JsonObject,
-    unmodeled: Sequence[JsonObject] = (),
-    added: Sequence[str] = (),
-    *,
-    upgrade: Upgrade | None = None,
-) -> None:
-    """Print the known bugs of a release, and what an upgrade changes. ``added`` is deprecated, and ignored."""
-    del added
-    bugs = release.get("all_bugs") or [*release["known_bugs"], *unmodeled]
+def print_release(console: Console, release: JsonObject, *, upgrade: Upgrade | None = None) -> None:
+    """Print the known bugs of a release, and what an upgrade changes."""
+    bugs = release["all_bugs"]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
     advice = [describe_upgrade(upgrade)] if bugs and (upgrade or not release["upgrade_to"]) else []
     print_fields(console, (*label_warnings(release.get("remarks", ())), *advice), LABEL_WIDTH)
@@ -144,7 +136,7 @@ def print_release(
 
 def summarize_release(release: JsonObject) -> str:
     """Return a sentence that counts a release's known bugs."""
-    name, bugs = release["name"], release.get("all_bugs", release["known_bugs"])
+    name, bugs = release["name"], release["all_bugs"]
     if not bugs:
         return FIXED_NOTE
     count = format_count(len(bugs), "known bug")

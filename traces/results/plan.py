@@ -161,8 +161,6 @@ class Loss:
     """The servers that lose a torn record which no disk has intact. It may have been acknowledged."""
     after: Hex | None = None
     """If transaction logs are missing: the zxid after which any write may be lost."""
-    avoided_by: tuple[int, ...] = ()
-    """Always empty: the steps have any start order that avoids a loss."""
     revived: tuple[ZxidRange, ...] = ()
     """The transactions that a choice keeps, although a later epoch may have discarded them."""
     extra_paths: tuple[str, ...] = ()

@@ -315,11 +315,6 @@ class RestartResult:
         )
 
     @property
-    def doubts(self) -> tuple[Doubt, ...]:
-        """An alias of `limitations`."""
-        return self.limitations
-
-    @property
     def recommended(self) -> StartOrder | None:
         """The best order of a search without doubts. It does harm only if every possible order does."""
         if self.limitations or not self.orders or (self.is_one_order and self.is_harmful):

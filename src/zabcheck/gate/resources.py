@@ -7,7 +7,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.available_memory import CGROUP_LIMIT_FILES as CGROUP_LIMIT_FILES  # noqa: PLC0414 - has an old name here
 from zabcheck.checker.exploration.available_memory import read_available_memory
 
 if TYPE_CHECKING:

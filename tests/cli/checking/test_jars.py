@@ -7,7 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from zabcheck.implementation.local.apache import MAIN_CLASS_ENTRY
+from zabcheck.implementation.local.jars import MAIN_CLASS_ENTRY
 
 if TYPE_CHECKING:
     from pathlib import Path

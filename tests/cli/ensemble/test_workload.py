@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 import re
 import signal
-import subprocess
-import sys
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -20,6 +18,7 @@ from zabcheck.implementation.local.layout import free_ports
 from zabcheck.reports.file_kind import FileKind, classify_file
 
 if TYPE_CHECKING:
+    import subprocess
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
@@ -54,15 +53,6 @@ def test_rejects_bad_options_without_creating_files(
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     golden_error(zabcheck("run", *options.split()))
     assert not list(tmp_path.iterdir())
-
-
-@pytest.mark.slow
-def test_reports_missing_kazoo(golden) -> None:
-    code = "import sys; sys.modules['kazoo'] = None; from zabcheck.cli.main import main; main(sys.argv[1:])"
-    process = subprocess.run(
-        [sys.executable, "-c", code, "run", "--recipe", "lock"], capture_output=True, text=True, check=True
-    )
-    golden(process.stderr)
 
 
 @pytest.mark.servers

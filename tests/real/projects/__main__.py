@@ -71,11 +71,7 @@ def check(harness: str, fault: str, packages: Path) -> tuple[str, float]:
     if process.returncode not in (0, 1):
         return f"no verdict (status {process.returncode}): {process.stderr[-400:]}", seconds
     result = json.loads(process.stdout)
-    violated = [
-        name
-        for name, verdict in result["properties"].items()
-        if verdict == "violated" and name not in result.get("property_aliases", ())
-    ]
+    violated = [name for name, verdict in result["properties"].items() if verdict == "violated"]
     return ", ".join(violated) or result["verdict"], seconds
 
 

@@ -94,7 +94,7 @@ def compare(outage: Outage, result: RestartResult, order: StartOrder, start: Sta
         Miss.ABSENT: down <= absent and agrees(absent - down, set(order.stranded)),
     }
     lost = find_lost_writes(outage, start)
-    if order.is_harmful or result.doubts:
+    if order.is_harmful or result.limitations:
         wrong_pass = None
     elif start.diverged or absent - down:
         wrong_pass = WrongPass.OTHER_HARM
@@ -109,7 +109,7 @@ def compare(outage: Outage, result: RestartResult, order: StartOrder, start: Sta
 def score_set(folder: Path, starter: Starter, *, all_orders: bool) -> SetResult:
     outage = load_outage(folder)
     result = search_start_orders(open_recording([str(folder / EVIDENCE_NAME)], outage.release))
-    scored = SetResult([doubt.kind for doubt in result.doubts])
+    scored = SetResult([doubt.kind for doubt in result.limitations])
     if (best := result.recommended) is None:
         return scored
     others = sorted((order for order in result.orders if order is not best), key=lambda order: order.first)

@@ -38,7 +38,7 @@ def list_disk_folders(root):
 def test_no_command_advises_the_start_that_lost_writes(name, doubt, recorded):
     outcome, result = validate(recorded / name), check(recorded / name, release="3.9.5")
     assert (outcome.status, result.verdict, outcome.advice.changes_server) == ("outage", "incomplete", False)
-    assert {each.kind for each in result.restart.doubts} == {doubt}
+    assert {each.kind for each in result.restart.limitations} == {doubt}
     for plan in (outcome.advice.plan, result.plan):
         choices = [(bool(each.folder), each.steps[-1].znode_count == 81) for each in plan.choices]
         assert (plan.procedure, choices) == (None, [(True, True), (False, False)] * (name != "no-myid"))
@@ -65,7 +65,9 @@ def test_a_copy_matters_only_if_it_is_ahead(source, target, is_ahead, tmp_path):
             other / "zk2" / source.format(name), root / "zk2" / target.format(name), dirs_exist_ok=True
         )
     assert list_disk_folders(root) == ["data/version-2", "txn/version-2"]
-    assert [each.kind for each in check(root, transactions=0).restart.doubts] == ["later copy"] * is_ahead
+    assert [each.kind for each in check(root, transactions=0).restart.limitations] == [
+        "later copy"
+    ] * is_ahead
 
 
 @pytest.mark.parametrize("has_myid", [True, False])

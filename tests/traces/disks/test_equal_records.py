@@ -25,7 +25,7 @@ def test_a_follower_without_digests_is_sound(recorded):
 def test_restart_compares_each_copy_of_a_repeated_zxid(tmp_path):
     history = zxids(1, 5)
     repeating = Server(history, 1, files={"log.100000004": encode_log(history[3:], cxid=9)})
-    doubts = check(write_ensemble(tmp_path, [Server(history, 1), repeating])).restart.doubts
+    doubts = check(write_ensemble(tmp_path, [Server(history, 1), repeating])).restart.limitations
     assert [doubt.detail for doubt in doubts] == ["transaction 0x100000004"]
 
 
@@ -53,6 +53,6 @@ def test_only_the_presence_of_a_digest_may_differ(one, other, are_equal, is_nati
     write_ensemble(tmp_path, [make_server(*one), make_server(*other)])
     assert validate(tmp_path).violates("SameZxid") != are_equal
     assert (
-        any(doubt.detail == "transaction 0x100000001" for doubt in check(tmp_path).restart.doubts)
+        any(doubt.detail == "transaction 0x100000001" for doubt in check(tmp_path).restart.limitations)
         != are_equal
     )

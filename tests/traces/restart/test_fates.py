@@ -331,7 +331,11 @@ def test_an_older_snapshot_that_matches_the_digests_is_a_source(tmp_path):
 def test_a_disk_without_the_snapshot_of_its_snap_is_replaced(server, tmp_path):
     result = check(write_ensemble(tmp_path, [Server(LATER, 2), Server(LATER, 2), server]), release="3.4.14")
     [procedure] = result.plan.choices or [result.plan.procedure]
-    assert (result.restart.doubts[0].kind, procedure.source, procedure.steps[1].servers) == ("gap", 1, (3,))
+    assert (result.restart.limitations[0].kind, procedure.source, procedure.steps[1].servers) == (
+        "gap",
+        1,
+        (3,),
+    )
 
 
 def test_a_corrupt_file_name_does_not_hide_the_epoch_of_its_disk(tmp_path):

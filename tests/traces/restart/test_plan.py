@@ -182,7 +182,7 @@ def test_files_outside_the_version_2_of_the_data_directory_are_never_started_on(
     for file in [*(home / "version-2").iterdir()]:
         file.rename(home / place / file.name)
     result = check(tmp_path)
-    assert [(each.kind, *each.servers) for each in result.restart.doubts] == [("unread folder", 1)]
+    assert [(each.kind, *each.servers) for each in result.restart.limitations] == [("unread folder", 1)]
     if place == "data":
         assert list_doubts(result.plan) == [("unread folder", 1)]
     else:

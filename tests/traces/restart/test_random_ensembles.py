@@ -30,7 +30,7 @@ def check_against_generator(seed, folder):
     result = search(write_ensemble(folder, servers), random.choice(["3.4.14", "3.8.0", "3.9.4"]))
     # A server that joined an epoch without a transaction looks like one without its dataLogDir.
     unlogged = tuple(sid for sid, each in servers.items() if each.epoch and not each.history)
-    assert [(each.kind, each.servers) for each in result.doubts] in ([], [("unseen commits", unlogged)])
+    assert [(each.kind, each.servers) for each in result.limitations] in ([], [("unseen commits", unlogged)])
     assert sorted(order.first for order in result.orders) == list(combinations(servers, size // 2 + 1))
     losses = {}
     for order in result.orders:
@@ -43,7 +43,7 @@ def check_against_generator(seed, folder):
         losses[order.first] = acknowledged & known - set(servers[leader].history)
         assert order.is_harmful or not losses[order.first]
         assert has_lost_disk or not (order.diverged or order.stranded or losses[order.first])
-    if result.doubts:
+    if result.limitations:
         assert result.recommended is None
     else:
         assert len(losses[result.recommended.first]) == min(map(len, losses.values()))

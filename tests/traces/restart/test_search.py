@@ -27,7 +27,7 @@ def list_harmful(result):
 
 def list_doubts(result):
     assert result.verdict == "incomplete"
-    return [(doubt.kind, doubt.servers) for doubt in result.restart.doubts]
+    return [(doubt.kind, doubt.servers) for doubt in result.restart.limitations]
 
 
 # The options, the harmful orders and the recommended one.

@@ -40,15 +40,13 @@ def get_result(context: ValidationContext) -> tuple[str, int, int]:
 
 def test_passed_check_is_counted_without_building_a_violation(context: ValidationContext) -> None:
     assert get_result(context) == ("not decidable", 0, 0)
-    assert Rule(context).check(NAME, True, pytest.fail, alias="EpochOrder")
+    assert Rule(context).check(NAME, True, pytest.fail)
     assert get_result(context) == ("holds", 1, 0)
-    assert context.get_alias_check_count("EpochOrder") == 1
 
 
 def test_failed_check_adds_a_finding_on_the_checked_property(context: ValidationContext) -> None:
-    assert not Rule(context).check(NAME, False, lambda: VIOLATION, alias="EpochOrder")
+    assert not Rule(context).check(NAME, False, lambda: VIOLATION)
     assert get_result(context) == ("violated", 1, 1)
-    assert context.get_alias_check_count("EpochOrder") == 1
     (finding,) = context.findings
     assert (finding.property, finding.server, finding.detail) == (NAME, 2, VIOLATION.detail)
 
@@ -68,11 +66,7 @@ def test_failure_cannot_be_recorded_without_a_violation(context: ValidationConte
 
 
 def test_record_pass_takes_no_condition() -> None:
-    assert list(inspect.signature(ValidationContext.record_pass).parameters) == [
-        "self",
-        "property_name",
-        "alias",
-    ]
+    assert list(inspect.signature(ValidationContext.record_pass).parameters) == ["self", "property_name"]
 
 
 def test_findings_beyond_the_limit_are_only_counted(context: ValidationContext) -> None:

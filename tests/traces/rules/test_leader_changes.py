@@ -13,9 +13,7 @@ from zabcheck.cli.main import main
 from zabcheck.model.properties import GUARANTEE_LABELS
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import UNMODELED_SETTINGS
 from zabcheck.reports.text.status import describe_outcome
-from zabcheck.traces.results import guarantees
 from zabcheck.traces.results.advice import AdviceKind
-from zabcheck.traces.results.outcome import UncheckedGuarantee, UncheckedReason
 from zabcheck.traces.results.status import ProblemKind
 
 THREE = 3 << 32
@@ -402,13 +400,6 @@ def test_a_reused_epoch_number_does_not_show_the_configuration(recordings):
     outcome = validate(recordings / "reconfigured-and-wiped")
     assert (outcome.status, outcome.violates("ActivationSupport")) == ("data loss", False)
     assert not outcome.holds("ActivationSupport")
-
-
-def test_the_released_names_of_the_reasons_remain():
-    assert (UncheckedGuarantee, UncheckedReason) == (
-        guarantees.UncheckedGuarantee,
-        guarantees.UncheckedReason,
-    )
 
 
 @pytest.mark.slow

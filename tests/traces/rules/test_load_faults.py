@@ -252,7 +252,7 @@ def test_check_restart_answers_for_an_upgrade(tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), ("3.8.4",) * 3)
     assert check_restart(folder).verdict == "holds"
     upgrade = check_restart(folder, release="3.9.5").restart
-    assert [(each.kind, each.servers) for each in upgrade.doubts] == [(DoubtKind.FAULTY_START, (2,))]
+    assert [(each.kind, each.servers) for each in upgrade.limitations] == [(DoubtKind.FAULTY_START, (2,))]
 
 
 @pytest.mark.slow
@@ -430,7 +430,7 @@ def test_check_restart_does_not_pass_stored_damage(tmp_path):
     zxid = history.commit(history.set_data("/other", b"2"))
     for sid in (1, 2, 3):
         history.write_snapshot(history.write(folder / f"s{sid}"), zxid)
-    doubts = check_restart(folder, release="3.9.5").restart.doubts
+    doubts = check_restart(folder, release="3.9.5").restart.limitations
     assert [(each.kind, each.servers) for each in doubts] == [(DoubtKind.DAMAGED_TREE, (1, 2, 3))]
 
 

@@ -261,7 +261,6 @@ PROTOCOL_NUMBERS = frozenset(
     log_ends event_count skipped snapshot digest_zxid type cxid accepted current pending start end seen mzxid czxid
     token position model_version occurrences bare_body tree_faults""".split()  # noqa: SIM905
 )
-SENSITIVE_NUMERIC_FIELDS = ("session", "value")
 
 
 def _is_composed_of(annotation: Any, types: tuple[type, ...]) -> bool:

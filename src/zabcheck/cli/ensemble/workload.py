@@ -22,7 +22,10 @@ from zabcheck.cli.ensemble.fault_injection import inject_faults
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import load_model_argument
 from zabcheck.cli.report_writer import ReportWriter
+from zabcheck.cli.signals import stop_loop_on_signal
 from zabcheck.cli.validation.validate import compute_exit_status
+from zabcheck.conformance.recipes.driver import create_client
+from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT, RecipeWorkload, WorkloadResult
 from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.model import RECIPES
 from zabcheck.model.recipes.service import Coordination
@@ -31,13 +34,6 @@ from zabcheck.reports.tty.summary import Field, Summary
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Activated
 from zabcheck.traces.results.outcome import GUARANTEES
-
-try:
-    from zabcheck.conformance.recipes.driver import create_client
-    from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT, RecipeWorkload, WorkloadResult
-except ModuleNotFoundError as error:
-    raise UsageError("--recipe requires kazoo", hint="run `pip install kazoo greenlet`") from error
-from zabcheck.cli.signals import stop_loop_on_signal
 
 if TYPE_CHECKING:
     from argparse import Namespace

@@ -33,7 +33,7 @@ from zabcheck.testing.kazoo.scheduler import (
     UnexplorableCode,
     get_scheduler,
 )
-from zabcheck.testing.kazoo.stat import SessionId, Stat, Unknown, build_stat, decode_data, encode_data
+from zabcheck.testing.kazoo.stat import SessionId, Unknown, build_stat
 from zabcheck.testing.kazoo.synchronization import Event as CooperativeEvent
 from zabcheck.testing.kazoo.translation import (
     KAZOO_ERRORS,
@@ -47,21 +47,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from zabcheck.checker import Answer
-
-__all__ = [
-    "EVENT_TYPE_CODES",
-    "KAZOO_ERRORS",
-    "CooperativeHandler",
-    "ModelConnection",
-    "ModelSocket",
-    "OrderedSet",
-    "Stat",
-    "Translation",
-    "build_stat",
-    "decode_data",
-    "encode_data",
-    "translate_request",
-]
 
 # Watcher.Event.EventType
 EVENT_TYPE_CODES = {"created": 1, "deleted": 2, "changed": 3, "children": 4}

@@ -74,7 +74,6 @@ from zabcheck.testing.kazoo.transitions import (
     reap,
     reconnect,
     reset,
-    resume_client,  # noqa: F401 - a released name
     run,
     select_option,
     set_task,

@@ -47,7 +47,6 @@ from zabcheck.testing.kazoo import (
 )
 from zabcheck.testing.kazoo.concurrency import NullStream
 from zabcheck.testing.kazoo.environment import Environment, get_environment, use_environment
-from zabcheck.testing.kazoo.failures import EXPECTED_ERRORS as EXPECTED_ERRORS  # noqa: PLC0414 - its former home
 from zabcheck.testing.kazoo.module_state import ModuleState, is_untracked
 from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
 from zabcheck.testing.kazoo.snapshots import MISSING
