@@ -98,10 +98,10 @@ def _name_conditions(source: str) -> dict[int, tuple[str, range]]:
 
 def run_scope(number: int, states: int | None = None, seconds: float = _MAX_SECONDS) -> CheckResult:
     """Check one scope of the suite, within these limits."""
-    from zabcheck.api import run_and_explain
     from zabcheck.checker.exploration.problem import Limits, Options
     from zabcheck.checker.exploration.watchdog import enforce_limits
     from zabcheck.checks.abstract_refinement import check_as_property
+    from zabcheck.checks.search import run_and_explain
     from zabcheck.checks.suite import prepare_suite
     from zabcheck.model.zookeeper.presets.suite import SCOPES
 

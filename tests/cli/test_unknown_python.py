@@ -24,6 +24,6 @@ def test_warns_before_a_search_without_state_merging(
         printed.append(capsys.readouterr().err)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(search_runner, "run_and_explain", interrupt_search)
+    monkeypatch.setattr("zabcheck.checks.search.run_and_explain", interrupt_search)
     zabcheck("check", model, "--quiet")
     assert [WARNING in text for text in printed] == [warns]

@@ -13,10 +13,10 @@ from tests.conformance.expansion_campaign import (
     get_evaluator,
 )
 from zabcheck import check
-from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.builder import build_trace
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_trace
 from zabcheck.checker.errors import UsageError
+from zabcheck.checks.search import prepare_query
 from zabcheck.conformance.apache.random_runs import generate_run
 from zabcheck.conformance.expansion import expand_run
 from zabcheck.model.zookeeper import model

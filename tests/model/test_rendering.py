@@ -8,12 +8,12 @@ from random import Random
 
 import pytest
 
-from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.builder import diff_states, render_state
 from zabcheck.checker.counterexample.replay import find_initial_index
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checks.search import prepare_query
 from zabcheck.model import COMPONENTS, MODEL_NAMES, shipped
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.log import Stored

@@ -24,6 +24,7 @@ from zabcheck.checker.exploration.early_stop import build_empty_result
 from zabcheck.checker.exploration.query import Query, build_query
 from zabcheck.checker.result import append_remarks
 from zabcheck.checker.run import check, run_query
+from zabcheck.checks.search import prepare_query, run_and_explain
 from zabcheck.model import RESTART_INPUTS
 from zabcheck.model.zookeeper.catalog.versions import resolve_release
 from zabcheck.option_parsing import as_tuple, parse_choice_name, require_known_options
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
+    from zabcheck.checker.exploration.simulation import Simulation
+    from zabcheck.checker.result import CheckResult
     from zabcheck.conformance.builds.disk_loader import JarBuild
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.restart.problem import RestartProblem
@@ -66,10 +69,11 @@ class RestartQuery(Query):
         return {**self.inputs, **super().chosen}
 
 
-def prepare_restart_query(
-    model: Model[Any], scope: Mapping[str, Any], options: Options | None, variant: str | Sequence[str]
+def _read_query(
+    model: Model[Any], scope: Mapping[str, Any] | None, options: Options | None, variant: str | Sequence[str]
 ) -> RestartQuery:
     """Read the recording that ``scope`` names, and return the query. Raise `UsageError` for an invalid option."""
+    scope = scope or {}
     require_known_options(scope, (*RESTART_INPUTS, *(each.name for each in list_options(model.scope))))
     bounds = {name: value for name, value in scope.items() if name not in RESTART_INPUTS}
     files = {name: _parse_path(name, scope[name]) for name in ("recording", "quorum") if scope.get(name)}
@@ -125,6 +129,9 @@ def prepare_restart_query(
         inputs=inputs,
         plan=plan,
     )
+
+
+prepare_restart = partial(prepare_query, build=_read_query)
 
 
 def _open_build(scope: Mapping[str, Any]) -> JarBuild | None:
@@ -204,8 +211,10 @@ def _read_backup(sid: int, path: str) -> Sequence[Source]:
     return layout.files
 
 
-def run_restart(query: RestartQuery, engine: str | None) -> RestartCheck:
+def run_restart(query: RestartQuery, engine: str | None, simulation: Simulation | None = None) -> CheckResult:
     """Search the start orders, if the recording allows it. A doubt turns a pass into an incomplete result."""
+    if simulation is not None:  # random walks yield neither start orders nor a plan
+        return run_and_explain(query, engine, simulation)
     restart, shows_loss = query.problem.result, cache(partial(_shows_loss, query.ensemble, query))
     options = replace(query.options, all_violations=True, cache=False)
     if query.problem.can_search:

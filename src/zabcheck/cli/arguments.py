@@ -15,7 +15,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import accepts_zoo_cfg, reads_recording
+from zabcheck.api import CheckKind, classify_check
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser, parse_server_ids
 from zabcheck.checker.dsl.scope import format_flag, list_options
 from zabcheck.checker.errors import UsageError
@@ -276,11 +276,14 @@ class CommandParser(argparse.ArgumentParser):
 
     def add_scope_options(self, model: Model[Any]) -> None:
         """Add one option for each field of the model's scope, and those for the files that the model reads."""
+        from zabcheck.checks.search import accepts_zoo_cfg
+
+        self.set_defaults(check_kind=(kind := classify_check(model)))
         group = self._scope_group = self._scope_group or self.add_argument_group("bounds")
         group.title, group.description = f"bounds of {model.name}", None
         minor_group = self.add_argument_group(f"{ADVANCED} of {model.name}")
         self._model_name, self._model_description = model.name, model.sentence
-        if reads_recording(model):
+        if kind is CheckKind.RESTART:
             for name, (usage, help_text) in RESTART_OPTIONS.items():
                 parse = parse_server_ids if usage.endswith(" N...") else str
                 add_option(group, usage, help_text, dest=SCOPE_PREFIX + name, type=parse)
@@ -304,7 +307,7 @@ class CommandParser(argparse.ArgumentParser):
                     f"scope field '{field.name}' of model '{model.name}' conflicts with the built-in option {flag}",
                     hint="rename the field",
                 ) from error
-        if accepts_zoo_cfg(model) and not reads_recording(model):
+        if kind is CheckKind.SEARCH and accepts_zoo_cfg(model):
             quorum_help = (
                 "take the voters, observers, weights and groups from this zoo.cfg, "
                 "instead of --servers and --observers (default: majority quorums)"

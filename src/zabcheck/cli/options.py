@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck import api
+from zabcheck.api import CheckKind, classify_check
 from zabcheck.argument_types import IntegerParser, parse_memory, parse_seconds
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option, get_scope_overrides
@@ -65,14 +65,15 @@ def add_query_options(parser: CommandParser, default_model: str = "") -> None:
 def build_query(model: Model[Any], args: argparse.Namespace) -> Query:
     """Build the query for ``model`` from the parsed scope, variants and search options."""
     scope, options = get_scope_overrides(args), parse_search_options(vars(args))
-    if api.reads_recording(model) and scope.get("recording"):
+    is_restart = args.check_kind is CheckKind.RESTART
+    if is_restart and scope.get("recording"):
         announce_bundled([str(scope["recording"])])
 
     def prepare() -> Query:
-        query = api.prepare_query(model, scope, options, args.variant)
+        query: Query = args.check_kind.phases.prepare(model, scope, options, args.variant)
         return query.with_warnings(getattr(args, "model_warnings", ()))
 
-    if not (api.reads_recording(model) and scope.get("jars")):
+    if not (is_restart and scope.get("jars")):
         return run_phase("applying the bounds", prepare)
     from zabcheck.cli.signals import InterruptHandler
     from zabcheck.traces.readers.supervision import supervise
@@ -122,7 +123,7 @@ def read_result_query(model: Model[Any], result: StoredResult) -> StoredQuery:
     from zabcheck.checker.exploration.stored_query import StoredQuery
 
     if result.variants and result.original_scope is not None:
-        api.prepare_query(model, result.scope)
+        classify_check(model).phases.prepare(model, result.scope)
         return StoredQuery(result.original_scope, result.variants)
     return StoredQuery(result.scope, result.variants, is_varied=True, chosen=result.chosen or {})
 

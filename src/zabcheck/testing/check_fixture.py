@@ -8,11 +8,12 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from zabcheck.api import accepts_zoo_cfg, reads_recording, restore_query, run_and_explain
+from zabcheck.api import CheckKind, classify_check
 from zabcheck.checker.dsl.scope import format_title
 from zabcheck.checker.dsl.scope import list_options as scope_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.stored_query import StoredQuery
+from zabcheck.checks.search import accepts_zoo_cfg
 from zabcheck.model import RESTART_INPUTS
 from zabcheck.model_loader import (
     ModelSource,
@@ -72,7 +73,8 @@ class CheckFixture:
                 model = resolve_dotted_name(model, self._folder)
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
             loaded = load_model(self._folder / str(model) if is_file else model)
-            inputs = RESTART_INPUTS if reads_recording(loaded) else ("quorum",) * accepts_zoo_cfg(loaded)
+            kind = classify_check(loaded)
+            inputs = RESTART_INPUTS if kind is CheckKind.RESTART else ("quorum",) * accepts_zoo_cfg(loaded)
             bounds = {*(f.name for f in scope_options(loaded.scope)), *inputs}
             for name in (REPORTING_OPTIONS - bounds) & set(options):
                 raise UsageError(
@@ -92,7 +94,7 @@ class CheckFixture:
                 model_argument = os.path.relpath(self._folder / str(model))
             warnings = list_hidden_files(model, self._folder, Path(), base=self._folder)
             self._uses.append(use := CheckUse(locate_assertion()))
-            return ModelAssertions(loaded, scope, options, self._item, model_argument, warnings, use)
+            return ModelAssertions(loaded, scope, options, self._item, model_argument, warnings, use, kind)
 
 
 @dataclass(frozen=True)
@@ -108,6 +110,7 @@ class ModelAssertions:
     """The model's command-line argument; empty if the model was passed as an object."""
     _warnings: tuple[str, ...] = field(default=(), repr=False, compare=False)
     _use: CheckUse = field(default_factory=CheckUse, repr=False, compare=False)
+    _kind: CheckKind = field(default=CheckKind.SEARCH, repr=False, compare=False)
 
     if not TYPE_CHECKING:  # type checkers would accept any attribute
 
@@ -188,7 +191,7 @@ class ModelAssertions:
         properties = (*as_tuple(words.get("property")), *properties)
         options = parse_search_options(words | {"property": properties, "witness": witness})
         stored = StoredQuery(self.scope, variants, _is_earlier_generated_test(self.item), is_editable=True)
-        return restore_query(self.model, stored, None, options).with_warnings(self._warnings)
+        return self._kind.phases.restore(self.model, stored, None, options).with_warnings(self._warnings)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         self._start_run()
@@ -196,7 +199,7 @@ class ModelAssertions:
             query = self._build_query(*properties, witness=witness)
             if warning := describe_missing_merging(self.model.scope.__module__):
                 self.item.user_properties.append((MERGING_WARNING_PROPERTY, warning))
-            result = run_and_explain(query, self._search_words.get("engine"))
+            result = self._kind.phases.run(query, self._search_words.get("engine"))
         record_caveats(self.item, result)
         return query, result
 

@@ -12,7 +12,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from tests.checker.agreement import needs_core
-from zabcheck.api import prepare_query
+from zabcheck.checks.search import prepare_query
 from zabcheck.model import PRESETS, shipped
 
 pytestmark = needs_core

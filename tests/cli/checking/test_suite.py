@@ -20,6 +20,7 @@ from zabcheck.checker.native_engine.persistence.cache import TABLES
 from zabcheck.checker.result import Remark, RemarkKind, append_remarks
 from zabcheck.checker.run import run_query
 from zabcheck.checker.walks.walker import Walker
+from zabcheck.checks.search import prepare_query
 from zabcheck.checks.suite import list_arguments, prepare_suite, prepare_walks
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.model import shipped
@@ -357,7 +358,7 @@ def test_a_variant_changes_no_bound_of_a_scope_or_of_its_command(variant):
             flag[2:].replace("-", "_"): int(value) if value.isdigit() else value
             for flag, value in zip(words[::2], words[1::2], strict=True)
         }
-        alone = api.api.prepare_query(shipped(model), given, variant=varied.variants)
+        alone = prepare_query(shipped(model), given, variant=varied.variants)
         assert variant in varied.variants
         assert varied.scope == alone.scope == plain.scope
 

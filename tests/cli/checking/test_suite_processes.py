@@ -17,7 +17,6 @@ import pytest
 from tests.checker.agreement import needs_core
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck import own_process
-from zabcheck.api import run_and_explain
 from zabcheck.checker import Limits, Options, UsageError, _core
 from zabcheck.checker.diagnostics import INTERRUPTED, StopCause, StopReason
 from zabcheck.checker.exploration.early_stop import build_unstarted_result
@@ -27,6 +26,7 @@ from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.checker.result import Progress
 from zabcheck.checks import scope_processes
+from zabcheck.checks.search import run_and_explain
 from zabcheck.checks.suite import prepare_suite
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.model.zookeeper.presets import suite

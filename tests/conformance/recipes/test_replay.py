@@ -9,8 +9,8 @@ import pytest
 from tests.model.recipes.test_recipes import FLAWS
 from tests.real.jars import JARS, is_installed
 from zabcheck import check
-from zabcheck.api import prepare_query
 from zabcheck.checker.counterexample.replay import ReplayedRun, replay_trace
+from zabcheck.checks.search import prepare_query
 from zabcheck.conformance.recipes.replay import count_required_servers, explain_unsupported, replay_recipe
 from zabcheck.conformance.recipes.replay_plan import hoist_connection_losses, list_expected_progress
 from zabcheck.implementation.local.apache import ensemble_of

@@ -3,8 +3,8 @@
 import pytest
 
 from tests.checker.agreement import needs_core
-from zabcheck.api import run_and_explain
 from zabcheck.checker import Options
+from zabcheck.checks.search import run_and_explain
 from zabcheck.checks.suite import prepare_suite
 from zabcheck.model.zookeeper.presets.suite import SCOPES
 

@@ -13,7 +13,7 @@ from tests.traces.restart.ensembles import Server, encode_log, format_config, wr
 from tests.traces.restart.test_search import ALL, SOME, check
 from tests.traces.rules.test_replicas import create_nodes
 from zabcheck import validate
-from zabcheck.api import prepare_query
+from zabcheck.checks.restart import prepare_restart
 from zabcheck.model_loader import load_model
 from zabcheck.reports.commands.plan import serialize_plan
 
@@ -340,7 +340,7 @@ def test_a_disk_without_the_snapshot_of_its_snap_is_replaced(server, tmp_path):
 
 def test_a_corrupt_file_name_does_not_hide_the_epoch_of_its_disk(tmp_path):
     servers = [Server(SOME, 2, files={"log.7fffffff00000001": b"junk"}), Server(SOME, 1), Server(ALL, 1)]
-    query = prepare_query(
+    query = prepare_restart(
         load_model("restart"), {"recording": write_ensemble(tmp_path, servers), "release": "3.8.0"}
     )
     assert query.ensemble.found[1].possible_epoch == 2

@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from zabcheck.api import reads_recording
+from zabcheck.api import CheckKind
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.dsl.scope import format_flags
@@ -129,7 +129,7 @@ def _run_suite(arguments: Sequence[str]) -> int:
         args, queries = parse_suite(build_parser(), arguments)
     test_file = check_test_destination(args)
     writer, charts = open_reports(args)
-    if queries:
+    if args.check_kind is CheckKind.SUITE:
         result, query = search_suite(args, queries)
         report_result(args, query, result, writer, charts)
     else:
@@ -191,7 +191,7 @@ def _run_search(arguments: Sequence[str]) -> int:
 
 
 def _build_own_report(args: argparse.Namespace, query: Query, result: CheckResult) -> OwnReport | None:
-    if not reads_recording(query.model):
+    if args.check_kind is not CheckKind.RESTART:
         return None
     from zabcheck.cli.checking.zookeeper_reports import build_restart_report
 

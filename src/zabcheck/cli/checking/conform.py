@@ -11,11 +11,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import prepare_query
 from zabcheck.argument_types import IntegerParser
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checks.search import prepare_query
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_status_line
 from zabcheck.cli.options import require_kazoo

@@ -9,7 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import prepare_query, restore_query, validate
+from zabcheck.api import classify_check, validate
 from zabcheck.checker.counterexample.replay import (
     build_violation_context,
     confirm_violation,
@@ -24,6 +24,7 @@ from zabcheck.checker.exploration.query import collect_explicit_values
 from zabcheck.checker.result import KnownBug, PropertyLabels
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.checks.root_cause import locate_root_cause
+from zabcheck.checks.search import prepare_query
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr
@@ -125,7 +126,7 @@ def run(arguments: Sequence[str]) -> int:
                 f"--{option} does not apply to the model '{model.name}'",
                 hint=f"omit --{option}, which is only for {supported_by}",
             )
-    query = restore_query(model, read_result_query(model, stored))
+    query = classify_check(model).phases.restore(model, read_result_query(model, stored))
     require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
     if args.release is not None:
         query = prepare_query(model, stored.scope | {"release": args.release})

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.api import run_and_explain
+from zabcheck.api import classify_check
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.exploration.simulation import Simulation
 from zabcheck.checker.run import drop_search_options, native_available
@@ -32,12 +32,13 @@ def run_stored_query(
     """
     options = _restore_options(query.model, stored, violated, parse_search_options(vars(args)))
     query, simulation = replace(query, draws_options=False), _restore_simulation(stored)
+    run = classify_check(query.model).phases.run
 
     def search(options: Options) -> CheckResult:
         repeated = replace(query, options=options)
         repeated = drop_search_options(repeated) if simulation else repeated
         with show_progress(query, quiet=args.quiet) as listener:
-            return run_and_explain(repeated.with_progress_listener(listener), simulation=simulation)
+            return run(repeated.with_progress_listener(listener), None, simulation)
 
     if query.model.properties[violated].kind is PropertyKind.GOAL:
         return search(replace(options, witness=violated))

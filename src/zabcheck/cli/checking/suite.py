@@ -6,8 +6,9 @@ import shlex
 from functools import partial
 from typing import TYPE_CHECKING
 
-from zabcheck.api import run_and_explain
+from zabcheck.api import CheckKind, classify_check
 from zabcheck.checker.result import REFINEMENT_PROPERTY, SUITE_NAME
+from zabcheck.checks.search import run_and_explain
 from zabcheck.checks.suite import RELEASE_CHECK, SUITE_CHECK, list_arguments, make_model_error, prepare_suite
 from zabcheck.checks.suite_runner import run_suite
 from zabcheck.cli.arguments import get_scope_overrides
@@ -33,9 +34,11 @@ def parse_suite(parser: CommandParser, arguments: Sequence[str]) -> tuple[argpar
     # With the options of `failover`, a bound is rejected as needing a model, and not as unknown.
     args = parser.parse_for_model(failover.model, arguments)
     args.model, scope = SUITE_NAME, get_scope_overrides(args)
+    args.check_kind = classify_check(None, scope)
+    is_release = args.check_kind is CheckKind.RELEASE
     if args.charts:
-        raise make_model_error("--charts", RELEASE_CHECK if "quorum" in scope else SUITE_CHECK)
-    if "quorum" in scope:
+        raise make_model_error("--charts", RELEASE_CHECK if is_release else SUITE_CHECK)
+    if is_release:
         return args, []
     return args, prepare_suite(scope, parse_search_options(vars(args)), args.variant)
 

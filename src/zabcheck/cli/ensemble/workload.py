@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck import api
 from zabcheck.checker.errors import UsageError
+from zabcheck.checks.search import prepare_query
 from zabcheck.cli.ensemble.fault_injection import inject_faults
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import load_model_argument
@@ -65,7 +66,7 @@ def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tupl
             f"--recipe: '{word}' is not a recipe",
             hint=f"choose from {', '.join(RECIPES)}, or pass a .py file that calls coordination(...)",
         )
-    query = api.prepare_query(model, {} if clients is None else {"clients": clients}, None, variants)
+    query = prepare_query(model, {} if clients is None else {"clients": clients}, None, variants)
     if query.scope.earlier:
         options = [argument for variant in variants for argument in ("--variant", variant)]
         raise UsageError(
