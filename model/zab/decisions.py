@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from zabcheck.model.transaction import Zxid, is_next_zxid, next_zxid
+from zabcheck.model.transaction import Zxid, next_zxid
 from zabcheck.model.zab.history import LogEntry
 
 if TYPE_CHECKING:
@@ -96,14 +96,6 @@ class Rules:
     def hears_proposals(self, peer: Peer) -> bool:
         """Return whether a follower is sent proposals: yes, once it was sent NEWLEADER (specification, issue 1)."""
         return peer.acke.connected
-
-    def hears_commits(self, peer: Peer) -> bool:
-        """Return whether a follower is sent commits: yes, once it has acknowledged NEWLEADER."""
-        return peer.ackld.connected
-
-    def is_next(self, last: Zxid, proposed: Zxid) -> bool:
-        """Return whether a proposal directly follows the last logged zxid, so that a follower may log it."""
-        return is_next_zxid(last, proposed)
 
     def redundant_proposal_is_legal(self) -> bool:
         """Return whether a proposal may repeat a transaction of the preceding NEWLEADER (specification, issue 2)."""

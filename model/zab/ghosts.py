@@ -15,6 +15,7 @@ from zabcheck.model.deliveries import Deliveries
 
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Txn
+    from zabcheck.model.zab.scope import Scope
     from zabcheck.model.zab.state import Server, State
 
 
@@ -70,7 +71,7 @@ class Ghosts:
     established: dict[int, tuple[Txn, ...] | None]
     # The transactions that the leader had delivered when it first broadcast in the epoch.
     opened: dict[int, tuple[Txn, ...] | None]
-    # The rest needs `Scope.checks_whole_history`.
+    # The rest is ``None`` with ``--ghosts 0``.
     deliveries: Deliveries | None = optional()
     # As `established` and `opened`, for each further leader of the same epoch. A correct run has none.
     reestablished: ByEpoch | None = optional()
@@ -94,10 +95,11 @@ def _list_for_epoch(
     return [] if first is None else [first, *(txns for number, txns in further or () if number == epoch)]
 
 
-def make_ghosts(epochs: tuple[int, ...], *, has_whole_history: bool = False) -> Ghosts:
-    """Create empty history variables for ``epochs``. With no epochs, nothing is recorded."""
+def make_ghosts(scope: Scope) -> Ghosts:
+    """Create empty history variables. With ``--ghosts 0`` they have no epochs, so nothing is recorded."""
+    epochs = range(1, scope.epochs + 1) if scope.ghosts else ()
     ghosts = Ghosts(CommitLog(frozenset()), dict.fromkeys(epochs), dict.fromkeys(epochs))
-    if has_whole_history:
+    if scope.ghosts:
         ghosts.deliveries, ghosts.reestablished, ghosts.reopened = Deliveries(()), (), ()
     return ghosts
 

@@ -244,7 +244,5 @@ def initial(scope: Scope) -> State:
         spent=Spent(timeouts=0, restarts=0, transactions=0, epochs=0, requests=0),
         proposals=SetOf(),
         epoch_leaders={number: SetOf() for number in epoch(scope)},
-        ghosts=make_ghosts(
-            epoch(scope) if scope.ghosts else (), has_whole_history=scope.checks_whole_history
-        ),
+        ghosts=make_ghosts(scope),
     )

@@ -9,7 +9,7 @@ that no cataloged release has. *Fine* and *coarse* select whether an activity ta
 A server's *tree* is the sequence of transactions applied to its in-memory data tree.
 
 ===============================  ==========================================================
-`catalog`                        releases, switches, known bugs and revisions of the model
+`catalog`                        releases, switches and known bugs
 `scope`                          bounds, and the domains of transitions and properties
 `state`                          the state of one server; messages and events
 `protocol`                       message handlers and server threads, without I/O

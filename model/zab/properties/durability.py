@@ -6,7 +6,7 @@ when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leade
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker import because
 from zabcheck.model import broadcast_properties
@@ -19,6 +19,7 @@ from zabcheck.model.zab.state import Phase, Role
 if TYPE_CHECKING:
     from zabcheck.checker import Id
     from zabcheck.model.broadcast_properties import Txns, Verdict
+    from zabcheck.model.deliveries import Deliveries
     from zabcheck.model.zab.state import State
 
 NEEDS_GHOSTS = {"ghosts": 1}
@@ -49,7 +50,7 @@ def p2(state: State, server: Id, epoch: int) -> Verdict:
 
 
 def _check_not_revived(state: State, epoch: int, initial: Txns) -> Verdict:
-    return not state.scope.checks_whole_history or check_all(
+    return check_all(
         broadcast_properties.check_not_revived(
             later, find_missing(filter_before_epoch(history, epoch), initial), epoch
         )
@@ -62,10 +63,7 @@ def _check_discarded(state: State, server: Id, epoch: int, initial: Txns) -> Ver
     me = state.servers[server]
     joined = me.current_epoch >= epoch
     kept = me.history.txns_before(epoch) if joined else filter_before_epoch(get_delivered(me), epoch)
-    orphans = find_missing(kept, initial)
-    if orphans and not state.scope.checks_whole_history:  # earlier revisions leave lost commits to P1s
-        orphans = find_missing(orphans, state.ghosts.committed.before(epoch))
-    return broadcast_properties.check_p2(server, epoch, orphans, joined=joined)
+    return broadcast_properties.check_p2(server, epoch, find_missing(kept, initial), joined=joined)
 
 
 @model.invariant(name="InitialHistoryIntegrity", over=epoch_pair, needs=NEEDS_GHOSTS)
@@ -132,9 +130,12 @@ def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
 @model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def primary_integrity(state: State, server: Id, epoch: int) -> Verdict:
     """Check that the leader of ``epoch`` had delivered, before broadcasting, all older deliveries."""
-    check, deliveries = broadcast_properties.check_primary_integrity, state.ghosts.deliveries
+    check, deliveries = (
+        broadcast_properties.check_primary_integrity,
+        cast("Deliveries", state.ghosts.deliveries),
+    )
     return check_all(
         check(server, get_delivered(state.servers[server]), epoch, known)
-        and (deliveries is None or check(None, deliveries.list_txns(), epoch, known))
+        and check(None, deliveries.list_txns(), epoch, known)
         for known in state.ghosts.list_openings(epoch)
     )

@@ -90,7 +90,7 @@ def _among_originals(proposals: frozenset[Proposal], transactions: Txns) -> froz
 @model.invariant(name="Integrity", over=server)
 def integrity(state: State, server: Id) -> Verdict:
     """Check that a server delivered only transactions that a leader broadcast, with their first values."""
-    if not state.scope.checks_whole_history:
+    if not state.scope.ghosts:
         return check_broadcast(state, server)
     txns = get_delivered(state.servers[server])
     return not txns or broadcast_properties.check_integrity(

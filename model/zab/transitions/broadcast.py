@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
 from zabcheck.model.formatting import format_server_name
-from zabcheck.model.transaction import Txn, Zxid
+from zabcheck.model.transaction import Txn, Zxid, is_next_zxid
 from zabcheck.model.zab.assertions import ack_consistent, commit_consistent, proposal_consistent
 from zabcheck.model.zab.ghosts import record_broadcast, record_commit, record_delivery
 from zabcheck.model.zab.history import LogEntry
@@ -60,9 +60,9 @@ def follower_process_propose(state: State, follower: Id, leader: Id) -> None:
     require(me.role is Role.FOLLOWING)
     require(me.leader == leader)
 
-    if state.scope.rules.is_next(me.history.last_zxid, txn.zxid):
+    if is_next_zxid(me.history.last_zxid, txn.zxid):
         rules.log(me.history, txn)
-        if state.scope.checks_whole_history and me.last_committed.index >= me.history.length:
+        if state.scope.ghosts and me.last_committed.index >= me.history.length:
             record_delivery(state, me)  # a faulty synchronization left the index beyond the end of the log
         narrate(
             lambda: (
@@ -122,7 +122,7 @@ def commit_up_to(state: State, leader: Id, me: Server, upto: LastCommitted) -> N
     """Deliver up to ``upto`` on the leader, and send COMMIT to the followers that acknowledged NEWLEADER."""
     me.last_committed = upto
     for peer, peer_state in me.peers.items():
-        if peer != leader and peer_state.learner and state.scope.rules.hears_commits(peer_state):
+        if peer != leader and peer_state.learner and peer_state.ackld.connected:
             state.send(leader, peer, Commit(upto.zxid))
     record_commit(state, me, upto.index)
     record_delivery(state, me)

@@ -1,7 +1,6 @@
 """Data about ZooKeeper's releases: version ranges, behavior switches, known bugs and client-visible differences.
 
 A release maps to one `switches.Switches` value: the defaults, changed by its bugs and by other differences.
-`revisions` says what each revision of the model sets.
 
 May import `zabcheck.model.formatting`, `zabcheck.checker.UsageError` and `zabcheck.checker.dsl.report_data`.
 """
