@@ -1,7 +1,6 @@
-"""The behavior of a released model never changes, because its checkpoints and traces must stay valid.
+"""Each version of a shipped model has one behavior, because a checkpoint continues while the version is the same.
 
-A change needs a new value of the model's option ``revision``. `make rewrite` records a new revision, and never replaces
-a record.
+`make rewrite` records the hashes of a new version, and never replaces those of the recorded one.
 """
 
 import fcntl
@@ -11,6 +10,7 @@ import random
 import sys
 from dataclasses import asdict
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -18,8 +18,7 @@ from tests.checker.agreement import fired, native, needs_core, verdicts
 from zabcheck.checker import Limits, Options
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.model import MODEL_NAMES, PRESETS, RECIPES, shipped
-from zabcheck.model.zookeeper.catalog.revisions import REVISIONS
+from zabcheck.model import MODEL_NAMES, RECIPES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
@@ -63,19 +62,22 @@ def hash_text(value):
     return hashlib.sha256(repr(value).encode()).hexdigest()[:16]
 
 
-def compare_with_record(rewrite, model, case, digest):
+def compare_with_record(rewrite, model, case, digest, path=RECORD):
     if model.name in RECIPES and sys.version_info[:2] != (3, 11):
         pytest.skip("the states of a recipe contain bytecode offsets, which are recorded for Python 3.11")
-    with RECORD.open("rb") as file:
+    with path.open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)  # serializes xdist workers
-        record, key = json.load(file), f"{case}, version {model.version}"
-        if key not in record and rewrite:
-            record[key] = digest
-            RECORD.write_text(json.dumps(record, indent=2, sort_keys=True) + "\n", encoding="utf-8")
-    assert key in record, f"record {key!r} with `make rewrite`"
-    assert record[key] == digest, (
-        f"{key!r} has changed. Put the change in a new revision (docs/development/changes.md), "
-        f"or delete the lines of a revision that is not yet released from {RECORD.name}"
+        record = json.load(file)
+        is_new = case not in record or record[case]["version"] < model.version
+        if is_new and rewrite:
+            record[case] = {"hash": digest, "version": model.version}
+            lines = (f"  {json.dumps(key)}: {json.dumps(record[key])}" for key in sorted(record))
+            path.write_text("{\n" + ",\n".join(lines) + "\n}\n", encoding="utf-8")
+    assert rewrite or not is_new, f"{case!r} has no record of version {model.version}. Run `make rewrite`"
+    assert record[case] == {"hash": digest, "version": model.version}, (
+        f"{case!r} differs from version {record[case]['version']}. Raise `Model(version=...)` of {model.name} above "
+        f"that, and run `make rewrite`. If that version is not yet released, delete this line of {path.name} "
+        "instead of raising it. See 'Change a model' in docs/development/changes.md"
     )
 
 
@@ -83,56 +85,48 @@ def compare_with_record(rewrite, model, case, digest):
 @pytest.mark.parametrize("case", WALKS)
 def test_random_walks_match_the_recorded_version(rewrite, case):
     model = shipped(case.split()[0])
-    # Checkpoints of every revision resume, so none may change.
-    for revision in range(1, getattr(model.scope(), "revision", 1) + 1):
-        bounds = WALKS[case] | ({"revision": revision} if hasattr(model.scope, "revision") else {})
-        suffix = f", revision {revision}" if revision > 1 else ""
-        compare_with_record(rewrite, model, f"{case}: walks{suffix}", hash_random_walks(model, bounds))
-
-
-def list_searched_revisions(name):
-    """Revision 1 of `zookeeper` and its presets has only records of walks."""
-    first = 2 if name in ("zookeeper", *PRESETS) else 1
-    return range(first, getattr(shipped(name).scope(), "revision", 1) + 1)
-
-
-def compare_search_with_record(rewrite, name, revision):
-    model = shipped(name)
-    bounds = {"revision": revision} if hasattr(model.scope, "revision") else None
-    result = native(model, bounds, liveness=False, limits=Limits(depth=40))
-    decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
-    counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
-    suffix = f", revision {revision}" if revision > list_searched_revisions(name)[0] else ""
-    digest = hash_text((result.states_by_depth, counts, decided))
-    compare_with_record(rewrite, model, f"{name}: search{suffix}", digest)
+    compare_with_record(rewrite, model, f"{case}: walks", hash_random_walks(model, WALKS[case]))
 
 
 @pytest.mark.slow
 @needs_core
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_the_default_search_matches_the_recorded_version(rewrite, name):
-    compare_search_with_record(rewrite, name, list_searched_revisions(name)[-1])
+    model = shipped(name)
+    result = native(model, None, liveness=False, limits=Limits(depth=40))
+    decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
+    counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
+    compare_with_record(
+        rewrite, model, f"{name}: search", hash_text((result.states_by_depth, counts, decided))
+    )
 
 
-@pytest.mark.slow
-@pytest.mark.long_except("zab-1", "zookeeper-4", "failover-4", "fle-4")
-@needs_core
-@pytest.mark.parametrize(
-    ("name", "revision"),
-    [(name, each) for name in MODEL_NAMES for each in list_searched_revisions(name)[:-1]],
-)
-def test_the_search_of_an_earlier_revision_matches_its_record(name, revision):
-    compare_search_with_record(False, name, revision)
-
-
-@pytest.mark.parametrize("revision", REVISIONS)
-def test_the_switches_of_the_releases_match_the_recorded_version(rewrite, revision):
-    """Walks cover few releases. A later switch is the same for all releases in this revision, and so is ignored."""
+def test_the_switches_of_the_releases_match_the_recorded_version(rewrite):
+    """Walks cover few releases. A switch that is the same for all is left out, because adding one changes nothing."""
     model = shipped("zookeeper")
-    rows = [asdict(model.scope(release=name, revision=revision).switches) for name in (*RELEASES, "fixed")]
+    rows = [asdict(model.scope(release=name).switches) for name in (*RELEASES, "fixed")]
     columns = {switch: [row[switch] for row in rows] for switch in rows[0]}
     varying = sorted((switch, values) for switch, values in columns.items() if len(set(values)) > 1)
-    compare_with_record(rewrite, model, f"zookeeper: switches, revision {revision}", hash_text(varying))
+    compare_with_record(rewrite, model, "zookeeper: switches", hash_text(varying))
+
+
+def test_only_a_higher_version_may_record_another_behavior(tmp_path):
+    path = tmp_path / "versions.json"
+    path.write_text("{}")
+
+    def compare(version, digest, *, rewrite):
+        compare_with_record(rewrite, SimpleNamespace(name="toy", version=version), "toy: walks", digest, path)
+
+    compare(1, "old", rewrite=True)
+    for rewrite in (False, True):
+        with pytest.raises(AssertionError, match=r"Raise `Model\(version=...\)` of toy"):
+            compare(1, "new", rewrite=rewrite)
+    with pytest.raises(AssertionError, match="no record of version 2"):
+        compare(2, "new", rewrite=False)
+    compare(2, "new", rewrite=True)
+    compare(2, "new", rewrite=False)
+    with pytest.raises(AssertionError, match="differs from version 2"):
+        compare(1, "old", rewrite=True)
 
 
 @pytest.mark.slow
