@@ -92,14 +92,17 @@ SOLE_VOTER = {"servers": 1, "reconfigurations": 1, "change": "add", "transaction
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("revision", "variants", "cause"),
-    [(3, (), ""), (4, ("takes-joiners-round=no",), "reconfig-stalls-election")],
+    ("variant", "violated", "cause"),
+    [
+        ("announces-establishment=no", "CatchUp", ""),
+        ("takes-joiners-round=no", "ElectionTerminates", "reconfig-stalls-election"),
+    ],
     ids=["no cause", "another cause"],
 )
-def test_a_bug_without_which_the_trace_still_fails_is_no_cause(revision, variants, cause) -> None:
-    options = zabcheck.Options(properties=("ElectionTerminates",))
-    bounds = SOLE_VOTER | {"revision": revision}
-    result = zabcheck.check("failover", bounds, options, variant=["drops-old-quorum=no", *variants])
+def test_a_bug_without_which_the_trace_still_fails_is_no_cause(variant, violated, cause) -> None:
+    options = zabcheck.Options(properties=(violated,))
+    bounds = SOLE_VOTER if cause else SOLE_VOTER | {"start": "cold"}  # without UPTODATE, no start is serving
+    result = zabcheck.check("failover", bounds, options, variant=["drops-old-quorum=no", variant])
     assert [bug.name for bug in result.known_bugs] == [cause] * bool(cause)
     assert "drops-old-quorum" not in result.counterexample.followed.reason
 

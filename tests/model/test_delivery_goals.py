@@ -53,10 +53,7 @@ def test_a_selected_invariant_without_a_write_is_named_in_the_first_line():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("invariant", "revision", "transactions"),
-    [("Agreement", 2, 1), ("TotalOrder", 2, 2), ("TotalOrder", 1, 1)],
-)
-def test_a_selected_invariant_widens_the_bounds_only_as_its_goal_requires(invariant, revision, transactions):
-    result = native(shipped("zab"), {"servers": 2, "revision": revision}, properties=(invariant,))
+@pytest.mark.parametrize(("invariant", "transactions"), [("Agreement", 1), ("TotalOrder", 2)])
+def test_a_selected_invariant_widens_the_bounds_only_as_its_goal_requires(invariant, transactions):
+    result = native(shipped("zab"), {"servers": 2}, properties=(invariant,))
     assert (result.verdict, result.scope["transactions"]) == ("holds", transactions)

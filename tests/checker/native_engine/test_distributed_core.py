@@ -11,7 +11,8 @@ from types import SimpleNamespace
 import pytest
 
 from tests.checker.agreement import STORES, TWO_PHASE_COMMIT, facts, first_goal, native, needs_core
-from zabcheck.checker import Limits, Model, native_available, require
+from zabcheck.checker import Limits, Model, Options, check, native_available, require
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.errors import CheckpointError
 from zabcheck.checker.native_engine import block_selection, owner_selection
 from zabcheck.checker.native_engine.mpi import MpiWorld
@@ -141,20 +142,33 @@ def skip_owner_blocks(world, core_id, method, arguments):
     return None if method == "set_owner_blocks" else world.call_all(core_id, method, arguments)[0]
 
 
-@pytest.mark.slow
-def test_a_distributed_checkpoint_of_53db6445_resumes(tmp_path):
-    """That release wrote it with ``mpirun -n 2 zabcheck check zab --servers 2 --no-liveness --max-depth 12``."""
-    with tarfile.open(
-        Path(__file__).parents[2] / "compatibility/checkpoints/53db6445-zab-two-ranks.tar.xz"
-    ) as tar:
+def unpack_checkpoint(release, folder):
+    """Unpack a release's checkpoint of ``zab --servers 2 --no-liveness --max-depth 12`` on two ranks."""
+    path = Path(__file__).parents[2] / f"compatibility/checkpoints/{release}-zab-two-ranks.tar.xz"
+    with tarfile.open(path) as tar:
         for member in tar:
-            (tmp_path / member.name).write_bytes(tar.extractfile(member).read())
-    options = {"liveness": False, "resume": tmp_path / "search"}
+            (folder / member.name).write_bytes(tar.extractfile(member).read())
+    return folder / "search"
+
+
+@pytest.mark.slow
+def test_a_distributed_checkpoint_of_697722a9_resumes(tmp_path):
+    options = {"liveness": False, "resume": unpack_checkpoint("697722a9", tmp_path)}
     assert len(on_ranks(2, ZAB, {"servers": 2}, limits=Limits(depth=1), **options)[0].states_by_depth) == 12
     result, _ = on_ranks(2, ZAB, {"servers": 2}, **options)
-    expected = facts(native(ZAB, {"servers": 2, "revision": 1}, liveness=False))
-    expected["remarks"] += ("using --revision 1 to resume the checkpoint in its original model",)
+    assert facts(result) == facts(native(ZAB, {"servers": 2}, liveness=False))
+
+
+@pytest.mark.slow
+def test_a_distributed_checkpoint_of_an_earlier_model_is_kept_and_its_search_repeated(tmp_path, monkeypatch):
+    options = Options(liveness=False, cache=False, resume=unpack_checkpoint("53db6445", tmp_path))
+    stored = {path: path.read_bytes() for path in tmp_path.glob("search*")}
+    expected = facts(native(ZAB, {"servers": 2}, liveness=False))
+    monkeypatch.setattr(MpiWorld, "current", LocalWorld(2))
+    result = check(ZAB, {"servers": 2}, options, engine="native")
+    assert NoteKind.CHECKPOINT_STALE in [note.kind for note in result.search_notes]
     assert facts(result) == expected
+    assert {path: path.read_bytes() for path in stored} == stored
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.implementation.quorum.test_peers import validated
+from tests.model.zookeeper.test_remedies import Run
 from zabcheck.checker import Options, check
 from zabcheck.checker.counterexample.replay import ReplayedRun, replay_trace
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
@@ -54,8 +55,6 @@ class Case:
 
 
 CASES = [
-    # Two runs are equally short. In this revision's, one server leads the epoch twice, which its own log shows.
-    Case("ZOOKEEPER-335", "Leadership2", seen="EpochsMonotone", more=(("revision", 5),)),
     Case("ZOOKEEPER-335", "Leadership2"),
     Case("ZOOKEEPER-790", "Leadership2", seen="VoteTruth"),
     Case("ZOOKEEPER-962", "ProposalConsistent"),
@@ -131,6 +130,27 @@ def test_same_steps_conform_without_the_bug(case: Case, tmp_path: Path) -> None:
     assert replayed.agrees, replayed.difference
     outcome = validated(tmp_path)
     assert outcome.verdict == "conforms", [outcome.reason, *map(str, outcome.findings)]
+
+
+@pytest.mark.parametrize(("variants", "is_reused"), [(("ZOOKEEPER-335",), True), ((), False)])
+def test_a_servers_own_log_shows_that_it_leads_an_epoch_twice(variants, is_reused, tmp_path: Path) -> None:
+    """The search finds an equally short run with two leaders, which no single log shows."""
+    run = Run(*variants)
+
+    def discover(follower: int) -> None:
+        run.take(f"elect(3, ⟨{follower}, 3⟩)", f"connect({follower}, 3)")
+        run.take(f"leader_process_followerinfo(3, {follower})", f"learner_process_leaderinfo({follower}, 3)")
+        run.take(f"leader_process_ackepoch(3, {follower})")
+
+    discover(1)
+    run.take("crash(3)", "restart(3)")
+    discover(2)
+    replayed = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
+    assert (replayed.difference, replayed.steps) == ("", len(run.path))
+    assert ("Leadership2" in replayed.failed_assertions) == is_reused
+    outcome = validated(tmp_path)
+    violated = {entry.property.name for entry in outcome.properties if entry.verdict == "violated"}
+    assert ("EpochsMonotone" in violated) if is_reused else outcome.verdict == "conforms"
 
 
 LONGER = Case("ZOOKEEPER-1136", "CommittedLogDurability")

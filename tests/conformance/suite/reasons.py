@@ -12,9 +12,8 @@ REASONS = tomllib.loads(Path(__file__).with_name("reasons.toml").read_text(encod
 
 
 def list_excluded(release):
-    """Return the branches that the switches of a release, or the latest revision, exclude."""
-    scope = Scope(release=release)
-    values = asdict(scope.switches) | asdict(scope.features)
+    """Return the branches that the switches of a release exclude."""
+    values = asdict(Scope(release=release).switches)
     settings = {f"{name.replace('_', '-')}={format_switch_value(value)}" for name, value in values.items()}
     groups = (branches for key, branches in REASONS["excluded"].items() if settings & set(key.split(" or ")))
     return [branch for branches in groups for branch in branches]

@@ -1,6 +1,6 @@
 """Compares the models' properties with their sentences on random walks. The exit code is 1 if one is refuted.
 
-python -m tests.model.oracle --first-seed N [--minutes 10] [--seeds N] [--subject NAME] [--revision N]
+python -m tests.model.oracle --first-seed N [--minutes 10] [--seeds N] [--subject NAME]
 
 The subject `mutant` takes walks of `fixed` in a copy of the package that has a stored mutant of the protocol's code.
 
@@ -31,13 +31,11 @@ def main():
     parser.add_argument("--minutes", type=float, default=10, help="CPU time")
     parser.add_argument("--seeds", type=int)
     parser.add_argument("--subject", choices=ALL_SUBJECTS, action="append")
-    parser.add_argument("--revision", type=int)
     args = parser.parse_args()
-    given = {"revision": args.revision} if args.revision else {}
     totals = {subject: Counter() for subject in args.subject or ALL_SUBJECTS}
     for seed in itertools.islice(itertools.count(args.first_seed), args.seeds):
         for subject, total in totals.items():
-            counts, failures = tally_seed(subject, seed, given)
+            counts, failures = tally_seed(subject, seed)
             total.update(counts, seeds=1, failures=len(failures))
             for failure in failures:
                 print(f"--subject {subject} --first-seed {seed} --seeds 1: {failure}", flush=True)  # noqa: T201

@@ -25,9 +25,9 @@ def read_mutants():
     return edits
 
 
-def tally_walks(subject, seed, given, *, is_correct=False):
+def tally_walks(subject, seed, *, is_correct=False):
     """Return counts and the descriptions of failures. In a correct protocol, any violation is a failure."""
-    drawn, comparisons = compare_walks(subject, seed, **given)
+    drawn, comparisons = compare_walks(subject, seed)
     counts, failures = Counter(), []
     for each in comparisons:
         false = each.list_false_sentences()
@@ -44,23 +44,23 @@ def tally_walks(subject, seed, given, *, is_correct=False):
     return counts, failures
 
 
-def tally_mutant(name, seed, given):
+def tally_mutant(name, seed):
     from tests.model.zookeeper.test_source_mutants import copy_with_edits  # noqa: PLC0415 - slow in each subprocess
 
     with TemporaryDirectory() as folder:
         copy_with_edits(Path(folder), read_mutants()[name])
-        command = [sys.executable, "-m", __name__, json.dumps([seed, given])]
+        command = [sys.executable, "-m", __name__, str(seed)]
         output = subprocess.check_output(command, cwd=ROOT, env=os.environ | {"PYTHONPATH": folder})
     counts, failures = json.loads(output)
     return Counter(counts), [f"{name}: {failure}" for failure in failures]
 
 
-def tally_seed(subject, seed, given):
+def tally_seed(subject, seed):
     if subject == "mutant":
         names = list(read_mutants())
-        return tally_mutant(names[seed % len(names)], seed, given)
-    return tally_walks(subject, seed, given, is_correct=subject == "fixed")
+        return tally_mutant(names[seed % len(names)], seed)
+    return tally_walks(subject, seed, is_correct=subject == "fixed")
 
 
 if __name__ == "__main__":
-    print(json.dumps(tally_walks("fixed", *json.loads(sys.argv[1]))))  # noqa: T201
+    print(json.dumps(tally_walks("fixed", int(sys.argv[1]))))  # noqa: T201

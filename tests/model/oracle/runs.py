@@ -115,18 +115,18 @@ def draw_query(subject, random):
     return model, options, draw_variants(model, random, {"variant": 1, "variants": 3}.get(subject, 0))
 
 
-def draw_problem(subject, random, **given):
+def draw_problem(subject, random):
     for _ in range(100):
         model, options, variants = draw_query(subject, random)
         with suppress(UsageError):
-            scope = model.varied(model.scope(**options | given), variants)
+            scope = model.varied(model.scope(**options), variants)
             return Problem(model, scope, Options(tuple(STATEMENTS)), is_simulation=True), variants
-    raise AssertionError(f"no valid scope of {subject} has {given}")
+    raise AssertionError(f"no drawn scope of {subject} is valid")
 
 
-def compare_walks(subject, seed, **given):
+def compare_walks(subject, seed):
     """Return the variants or the release that the seed has drawn, and a comparison for each of its walks."""
     random = Random(f"{subject} {seed}")
-    problem, variants = draw_problem(subject, random, **given)
+    problem, variants = draw_problem(subject, random)
     walker = ComparingWalker(problem)
     return variants or [problem.scope.release], [walker.compare(random) for _ in range(WALKS_PER_SEED)]

@@ -81,8 +81,9 @@ def test_no_property_holds_while_its_sentence_is_false(seeds):
 
 
 @pytest.mark.slow
-def test_the_events_refute_all_of_revision_5_but_integrity():
-    scope = Scope(servers=1, history=0, release="fixed", revision=5)
+def test_the_events_refute_all_but_integrity_if_the_properties_forget_the_history(forget_history):
+    forget_history()
+    scope = Scope(servers=1, history=0, release="fixed")
     assert {name for seed in range(150) for name in list_refuted(scope, seed)} == STATEMENTS.keys() - {
         "Integrity"
     }

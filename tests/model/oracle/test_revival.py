@@ -7,10 +7,10 @@ import pytest
 
 from tests.checker.agreement import needs_core
 from tests.model.oracle.runs import compare_states
-from tests.model.zookeeper.test_remedies import COARSE, Run, run_vote_for_removed_server
+from tests.model.zookeeper.test_remedies import COARSE, Run
 from tests.traces.oracle.agreement import get_verdicts
 from tests.traces.scripted_logs import ONE, serve
-from zabcheck import Options, check, validate
+from zabcheck import Options, validate
 from zabcheck.checker.counterexample.builder import build_trace
 from zabcheck.checker.exploration.query import Query
 from zabcheck.cli.main import main
@@ -49,8 +49,9 @@ def test_the_guarantee_fails_with_its_sentence(omitting_epochs):
     assert comparison.failed_at == {"P2": comparison.recorder.history.establishments[-1].step}
 
 
-def test_the_oracle_refutes_revision_5():
-    run = run_revival(1, revision=5)
+def test_the_oracle_refutes_a_guarantee_that_covers_only_the_latest_epoch(forget_history):
+    forget_history()
+    run = run_revival(1)
     comparison = compare_states(run.stepper.evaluator, run.states)
     assert comparison.failed_at == {}
     assert comparison.find_refuted() == {"P2": ("revived", Txn(Zxid(2, 1), 1), 3, 4)}
@@ -110,25 +111,11 @@ def validate_export(run, length, variants, folder):
 
 
 @pytest.mark.parametrize(("is_revived", "verdict"), [(True, "violated"), (False, "holds")])
-def test_validate_decides_it_in_a_trace_of_revision_5(is_revived, verdict, tmp_path):
-    run = run_revival(1, revision=5)
+def test_validate_decides_it_in_the_trace_of_a_scripted_run(is_revived, verdict, tmp_path):
+    run = run_revival(1)
     length = len(run.path) if is_revived else len(run.path) // 2
     outcome = validate_export(run, length, ("vote-by-zxid",), tmp_path)
     assert (get_verdicts(outcome)["P2"], outcome.not_covered) == (verdict, ())
-
-
-def test_validate_names_the_gap_if_revision_6_lacks_the_run(tmp_path):
-    run = run_vote_for_removed_server(revision=5)
-    outcome = validate_export(run, len(run.path), (), tmp_path)
-    assert outcome.verdict == "conforms"
-    assert ["returns in a later epoch" in gap for gap in outcome.not_covered] == [True]
-
-
-@needs_core
-@pytest.mark.parametrize(("revision", "count"), [(5, 1), (6, 0)])
-def test_a_pass_of_revision_5_names_its_gap(revision, count):
-    result = check("failover", {"servers": 2, "election": "coarse", "revision": revision})
-    assert sum("returns in a later epoch" in gap for gap in result.not_covered) == count
 
 
 @pytest.mark.parametrize("logs", [(1,), (1, 2), (1, 3), (2, 3)], ids=str)

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.slow
 def test_each_property_fails_no_later_than_its_sentence(subject, seeds):
     total = Counter()
     for seed in range(seeds):
-        counts, failures = tally_seed(subject, seed, {})
+        counts, failures = tally_seed(subject, seed)
         assert failures == []
         total += counts
     assert total["epochs"] > total["walks"]
@@ -28,22 +28,23 @@ def test_each_property_fails_no_later_than_its_sentence(subject, seeds):
 
 @pytest.mark.long_cases("zookeeper")
 @pytest.mark.parametrize(
-    ("name", "variant", "bounds", "former"),
+    ("name", "variant", "bounds"),
     [
-        ("zookeeper", "vote-by-sid", {"release": "fixed", "crashes": 20, "grain": "coarse"}, 5),
-        ("zab", "restart-loses-log", {"restarts": 30, "timeouts": 30}, 2),
+        ("zookeeper", "vote-by-sid", {"release": "fixed", "crashes": 20, "grain": "coarse"}),
+        ("zab", "restart-loses-log", {"restarts": 30, "timeouts": 30}),
     ],
     ids=["zookeeper", "zab"],
 )
-def test_only_the_former_revision_forgets_the_deliveries_before_a_crash(name, variant, bounds, former):
-    def collect_refuted(**revision):
+def test_the_properties_remember_the_deliveries_before_a_crash(name, variant, bounds, forget_history):
+    def collect_refuted():
         model = shipped(name)
-        scope = model.varied(model.scope(transactions=9, epochs=12, **bounds, **revision), [variant])
+        scope = model.varied(model.scope(transactions=9, epochs=12, **bounds), [variant])
         walker = ComparingWalker(Problem(model, scope, Options(tuple(STATEMENTS)), is_simulation=True))
         return {refuted for seed in range(8) for refuted in walker.compare(Random(seed)).find_refuted()}
 
-    assert collect_refuted(revision=former) >= {"Agreement", "PrefixConsistency", "PrimaryIntegrity"}
     assert collect_refuted() == set()
+    forget_history()
+    assert collect_refuted() >= {"Agreement", "PrefixConsistency", "PrimaryIntegrity"}
 
 
 @pytest.mark.parametrize(
@@ -54,6 +55,6 @@ def test_only_the_former_revision_forgets_the_deliveries_before_a_crash(name, va
     ],
 )
 def test_a_rare_walk_of_zab_violates_the_property(seed, name):
-    counts, failures = tally_seed("zab", seed, {})
+    counts, failures = tally_seed("zab", seed)
     assert counts[f"false {name}"] > 0
     assert failures == []

@@ -118,11 +118,10 @@ def test_trunc_keeps_a_record_if_only_a_snapshot_has_its_zxid(variants, is_kept,
     assert (replayed.difference, replayed.steps) == ("", len(run.path))
 
 
-def test_revision_4_has_neither_bug_except_in_a_restart():
-    switches = Scope(release="3.9.5", revision=4).switches
-    assert (switches.truncs_missing_zxid, switches.awaits_snapshot) == (True, True)
-    assert not RestartScope(release="3.9.5", revision=4).switches.truncs_missing_zxid
-    assert RestartScope(release="fixed", revision=4).switches.truncs_missing_zxid
+@pytest.mark.parametrize("scope", [Scope, RestartScope])
+def test_the_rule_of_trunc_follows_the_release(scope):
+    assert not scope(release="3.9.5").switches.truncs_missing_zxid
+    assert scope(release="fixed").switches.truncs_missing_zxid
 
 
 @pytest.mark.parametrize(
@@ -139,8 +138,7 @@ def test_a_transaction_in_both_the_snapshot_and_the_log_is_loaded_once(logged, l
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("revision", "verdict"), [(4, "holds"), (5, "violated")])
-def test_a_server_may_not_serve_a_write_that_it_has_truncated(monkeypatch, revision, verdict):
+def test_a_server_may_not_serve_a_write_that_it_has_truncated(monkeypatch):
     def truncate_only_the_log(me, leader, packet, out):
         served = me.tree.log
         learner.on_diff(me, leader, packet, out)
@@ -148,9 +146,9 @@ def test_a_server_may_not_serve_a_write_that_it_has_truncated(monkeypatch, revis
         me.tree.value = Stored(served, packet.zxid)
 
     monkeypatch.setitem(replication.PACKET_HANDLERS, Trunc, truncate_only_the_log)
-    result = check(shipped("failover"), {"election": "coarse", "revision": revision}, GUARANTEE)
-    assert result.verdict == verdict
-    assert verdict == "holds" or "delivered transaction 2.1" in result.counterexample.clause
+    result = check(shipped("failover"), {"election": "coarse"}, GUARANTEE)
+    assert result.verdict == "violated"
+    assert "delivered transaction 2.1" in result.counterexample.clause
 
 
 @pytest.mark.slow

@@ -97,7 +97,7 @@ def test_refuses_a_real_release_and_options_that_the_directories_do_not_fit(opti
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("release", "count"), [("fixed", 3), ("mended", 3), ("3.9.6", 0), ("master", 0)])
+@pytest.mark.parametrize(("release", "count"), [("fixed", 3), ("3.9.6", 0), ("master", 0)])
 def test_the_suite_generates_no_disks_for_a_real_release(release, count):
     queries = prepare_suite({"release": release}, Options(), ())
     assert [query.model.name for query in queries].count("disks") == count

@@ -1,10 +1,11 @@
-"""Scopes that are too costly for the standard suite, and the counterexamples to `fixed` in earlier revisions."""
+"""Scopes that are too costly for the standard suite, and the remedies of `fixed` that only they need."""
 
 import pytest
 
 from tests.checker.agreement import needs_core
 from zabcheck.checker import Options, check
 from zabcheck.model import shipped
+from zabcheck.model.zookeeper.protocol import leader, learner, reconfiguration
 
 pytestmark = [pytest.mark.slow, needs_core]
 
@@ -60,8 +61,10 @@ SNAP_BELOW_SNAPSHOT = (
 
 @pytest.mark.long_cases("search")
 @pytest.mark.parametrize("steps", [SNAP_BELOW_SNAPSHOT, ()], ids=["replay", "search"])
-def test_revision_2_applies_a_discarded_proposal_after_a_snap_below_its_snapshot(steps, zabcheck):
-    bounds = THREE_CRASHES | {"grain": "coarse", "revision": 2}
+def test_a_snap_below_the_newest_snapshot_needs_the_remedy(steps, zabcheck, monkeypatch):
+    """Without it, the learner applies a discarded proposal."""
+    monkeypatch.setattr(learner, "_is_below_snapshot", lambda _me: False)
+    bounds = THREE_CRASHES | {"grain": "coarse"}
     zabcheck("failover", **bounds).along(*steps, search=not steps).violates("MemDisk")
 
 
@@ -74,24 +77,42 @@ TWO_ROLES = {
 }
 ONE_VOTER = {"servers": 1, "reconfigurations": 1, "change": "add", "transactions": 0}
 PROMOTION = TWO_ROLES | {"servers": 3, "observers": 1, "reconfigurations": 1, "transactions": 0}
+PROMOTION_BUGS = ("logs-before-promotion=no", "pings-followers-only=no")
+
+
+def count_demoted_followers(monkeypatch):
+    """Let a leader accept a reconfig whose quorum needs a follower that is about to reconnect as an observer."""
+    check_reconfig = reconfiguration.check_reconfig
+
+    def check_with_demoted(me, new):
+        refusal = check_reconfig(me, new)
+        following = {me.sid, *filter(me.treats_as_follower, me.list_learners(*leader.FORWARDING_STAGES))}
+        lacks_quorum = refusal is reconfiguration.Refusal.NEW_CONFIG_NO_QUORUM
+        return None if lacks_quorum and new.quorums.contains_quorum(following) else refusal
+
+    monkeypatch.setattr(reconfiguration, "check_reconfig", check_with_demoted)
 
 
 @pytest.mark.long_cases("promotion")
 @pytest.mark.parametrize(
-    ("bounds", "failures"),
+    ("bounds", "variants", "failures"),
     [
-        (TWO_ROLES | {"epochs": 5}, ("CommittedLogDurability", "Progress")),
-        (ONE_VOTER, ("Recovery",)),
-        (PROMOTION, ("CommittedLogDurability", "Progress")),
+        (TWO_ROLES | {"epochs": 5}, PROMOTION_BUGS, ("CommittedLogDurability", "Progress")),
+        (ONE_VOTER, ("takes-joiners-round=no",), ("Recovery",)),
+        (PROMOTION, PROMOTION_BUGS, ("CommittedLogDurability", "Progress")),
     ],
     ids=["demotion and promotion", "addition to one voter", "promotion"],
 )
-def test_fixed_holds_in_reconfigurations_that_fail_in_revision_3(bounds, failures):
+def test_fixed_holds_in_reconfigurations_that_fail_without_its_remedies(
+    bounds, variants, failures, monkeypatch
+):
     result = check(shipped("failover"), bounds)
     assert (result.verdict, result.properties["Reconfigured"].verdict) == ("holds", "reached")
+    count_demoted_followers(monkeypatch)
     for name in failures:
         assert result.properties[name].verdict == "holds"
-        assert check(shipped("failover"), bounds | {"revision": 3}, Options((name,))).verdict == "violated"
+        options = Options((name,), cache=False)
+        assert check(shipped("failover"), bounds, options, variant=variants).verdict == "violated"
 
 
 def test_the_remedy_for_early_activation_needs_no_other_remedy_after_a_demotion():

@@ -27,7 +27,6 @@ def test_fixed_holds_with_a_late_ack() -> None:
     [
         ({}, "ignores-late-acks=no"),
         ({}, "trunc-of-committed"),
-        ({"revision": 2}, ()),
         ({"release": "3.9.5"}, ()),
     ],
 )
@@ -36,8 +35,7 @@ def test_late_ack_commits_a_truncated_write_without_the_clause(bounds, variant) 
     result = check(model, LATE_ACK | bounds, options, variant=variant)
     assert result.verdict == "violated"
     assert "leader_process_late_ack" in [step.transition for step in result.counterexample.steps]
-    if "revision" not in bounds:
-        assert [bug.name for bug in result.known_bugs] == ["trunc-of-committed"]
+    assert [bug.name for bug in result.known_bugs] == ["trunc-of-committed"]
 
 
 def is_enabled(run: Run, step: str) -> bool:

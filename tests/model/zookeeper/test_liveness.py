@@ -134,7 +134,10 @@ def test_every_server_of_release_fixed_catches_up_after_a_partition(bounds):
     assert (result.verdict, verdicts(result)["CatchUp"]) == ("holds", "holds")
 
 
-@pytest.mark.parametrize("bounds", [{"release": "3.9.5"}, {"release": "fixed", "revision": 1}], ids=str)
-def test_without_the_remedy_a_server_refuses_its_leader_indefinitely(bounds):
-    result = check(shipped("zookeeper"), TWO_CRASHES | bounds, Options(properties=("CatchUp",)))
+@pytest.mark.parametrize(
+    ("release", "variant"), [("3.9.5", ()), ("fixed", "resigns-for-later-epoch=no")], ids=str
+)
+def test_without_the_remedy_a_server_refuses_its_leader_indefinitely(release, variant):
+    bounds = TWO_CRASHES | {"release": release}
+    result = check(shipped("zookeeper"), bounds, Options(properties=("CatchUp",)), variant=variant)
     assert result.counterexample.property == "CatchUp"

@@ -20,12 +20,9 @@ def decide(name, bounds):
 
 
 @pytest.mark.parametrize("fault", [CRASH, PARTITION], ids=["crash", "partition"])
-@pytest.mark.parametrize(("revision", "verdict"), [(2, "holds"), (3, "violated")])
-def test_a_commit_that_needs_every_server_fails_unless_the_revision_waits_for_repairs(
-    monkeypatch, fault, revision, verdict
-):
+def test_a_commit_that_needs_every_server_violates_progress(monkeypatch, fault):
     monkeypatch.setattr(commit, "has_all_quorums", lambda me, proposal: proposal.acks == set(me.voters))
-    assert decide("Progress", fault | {"revision": revision}) == verdict
+    assert decide("Progress", fault) == "violated"
 
 
 @pytest.mark.parametrize("fault", [CRASH, PARTITION], ids=["crash", "partition"])

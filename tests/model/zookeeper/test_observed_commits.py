@@ -5,20 +5,22 @@ import pytest
 from tests.checker.agreement import needs_core, verdicts
 from zabcheck.checker import Options, check
 from zabcheck.model import shipped
-from zabcheck.model.zookeeper.ensemble import EnsembleOutbox
+from zabcheck.model.zookeeper.ensemble import EnsembleOutbox, State
 from zabcheck.model.zookeeper.protocol import commit, leader
 from zabcheck.model.zookeeper.state.events import TxnCommitted
 
 pytestmark = [pytest.mark.slow, needs_core]
 
 
-def check_p1s(revision):
-    bounds = {"election": "abstract", "revision": revision}
+def check_p1s(monkeypatch, is_observed):
+    if not is_observed:
+        monkeypatch.setattr(State, "_observe_commits", lambda *_: None)
+    bounds = {"election": "abstract"}
     return check(shipped("failover"), bounds, Options(properties=("P1s",), cache=False))
 
 
-@pytest.mark.parametrize(("revision", "verdict"), [(1, "holds"), (2, "violated")])
-def test_a_write_that_is_applied_before_any_ack_violates_p1s(monkeypatch, revision, verdict):
+@pytest.mark.parametrize(("is_observed", "verdict"), [(False, "holds"), (True, "violated")])
+def test_a_write_that_is_applied_before_any_ack_violates_p1s(monkeypatch, is_observed, verdict):
     propose, commit_proposal = leader.propose, commit.commit_proposal
 
     def propose_and_apply(me, value, out):
@@ -32,16 +34,16 @@ def test_a_write_that_is_applied_before_any_ack_violates_p1s(monkeypatch, revisi
 
     monkeypatch.setattr(leader, "propose", propose_and_apply)
     monkeypatch.setattr(commit, "commit_proposal", commit_without_applying)
-    assert verdicts(check_p1s(revision))["P1s"] == verdict
+    assert verdicts(check_p1s(monkeypatch, is_observed))["P1s"] == verdict
 
 
-@pytest.mark.parametrize(("revision", "is_vacuous"), [(1, True), (2, False)])
-def test_p1s_is_exercised_although_no_commit_is_reported(monkeypatch, revision, is_vacuous):
+@pytest.mark.parametrize(("is_observed", "is_vacuous"), [(False, True), (True, False)])
+def test_p1s_is_exercised_although_no_commit_is_reported(monkeypatch, is_observed, is_vacuous):
     observe = EnsembleOutbox.observe
     monkeypatch.setattr(
         EnsembleOutbox, "observe", lambda out, event: isinstance(event, TxnCommitted) or observe(out, event)
     )
-    result = check_p1s(revision)
+    result = check_p1s(monkeypatch, is_observed)
     assert (result.verdict, "P1s" in result.vacuous) == ("holds", is_vacuous)
 
 

@@ -33,7 +33,7 @@ def test_each_damaged_snapshot_falls_back_to_the_one_before_it():
         ({"release": "3.4.5"}, True),
         ({"release": "3.4.6"}, False),
         ({"release": "fixed"}, False),
-        ({"revision": 3}, False),
+        ({"changed": (("replaces_snapshots", True),)}, False),
         ({"storage": "coarse"}, False),
     ],
 )

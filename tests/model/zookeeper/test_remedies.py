@@ -11,7 +11,7 @@ from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.protocol import leader
+from zabcheck.model.zookeeper.protocol import election, leader
 from zabcheck.model.zookeeper.state.server import Phase
 
 COARSE = {"grain": "coarse", "discovery": "coarse"}
@@ -211,9 +211,9 @@ def test_a_snap_in_place_of_trunc_can_be_followed_by_a_proposal_that_is_still_on
     assert (result.counterexample, result.depth) == (None, 18)
 
 
-def run_vote_for_removed_server(revision):
+def run_vote_for_removed_server():
     """During a rolling restart, the only remaining voter sends observer 3 a vote for the removed one."""
-    bounds = {"servers": 2, "observers": 1, "history": 0, "election": "fine", "revision": revision}
+    bounds = {"servers": 2, "observers": 1, "history": 0, "election": "fine"}
     run = Run(reconfigurations=1, change="remove", change_by="restart", **bounds, **COARSE)
     run.take("edit_server_list(remove 2)", "restart_with_list(3)", "process_notification(1, 2)")
     run.take("finalize_election(1)", "learner_find_no_leader(1, 2)", "process_notification(2, 1)")
@@ -223,6 +223,7 @@ def run_vote_for_removed_server(revision):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("revision", "has_quorum"), [(5, True), (6, False)])
-def test_an_observer_does_not_count_a_vote_for_a_removed_server(revision, has_quorum):
-    assert run_vote_for_removed_server(revision).get_server(3).finalizing == has_quorum
+def test_an_observer_does_not_count_a_vote_for_a_removed_server(monkeypatch):
+    assert not run_vote_for_removed_server().get_server(3).finalizing
+    monkeypatch.setattr(election, "IGNORED_VOTE", election.NULL_VOTE)  # the observer's own vote
+    assert run_vote_for_removed_server().get_server(3).finalizing

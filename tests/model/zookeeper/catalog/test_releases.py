@@ -217,10 +217,6 @@ def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
         == ""
     )
     golden(remarks())
-    hidden = {"storage": "fine", "crashes": 2, "start": "divergent"}
-    assert "overwritten-snapshot (--revision 6)" in str(
-        model.remark_on_pass(Scope(**hidden, revision=3), ("P1s",))
-    )
     hidden = {"reconfigurations": 1, "start": "serving"}
     assert "reconfig-joiner-ahead (--start cold)" in str(model.remark_on_pass(Scope(**hidden), ("Recovery",)))
     assert "ZOOKEEPER-5094" not in remarks(crashes=2)

@@ -24,10 +24,10 @@ def test_a_joiners_ack_is_not_recorded_for_a_proposal_that_precedes_the_reconfig
     assert me.outstanding.find(zxid).acks == {1}
 
 
-@pytest.mark.parametrize(("revision", "commits"), [(5, False), (6, True)])
-def test_an_ack_that_does_not_count_commits_a_proposal_that_has_its_quorum(revision, commits):
-    peer = Peer(Scope(reconfigurations=1, revision=revision), 3, Network(Random(0)))
+@pytest.mark.parametrize(("acks", "commits"), [({3}, False), ({1, 3}, True)])
+def test_an_ack_that_does_not_count_commits_a_proposal_that_has_its_quorum(acks, commits):
+    peer = Peer(Scope(reconfigurations=1), 3, Network(Random(0)))
     me, zxid = peer.me, Zxid(2, 1)
-    me.outstanding.add(Outstanding(Txn(zxid, 1), needs=me.configurations).with_acks(frozenset({1, 3})))
+    me.outstanding.add(Outstanding(Txn(zxid, 1), needs=me.configurations).with_acks(frozenset(acks)))
     process_ack(me, 4, zxid, peer)
     assert (me.last_committed == zxid) is commits
