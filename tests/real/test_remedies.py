@@ -153,10 +153,10 @@ class Deployment(Ensemble):
             subprocess.run(command, cwd=self.get_home(sid), check=True, capture_output=True)
         outcome = validate(out)
         incident = outcome.incident
-        assert incident.advice is not None, incident
-        assert incident.advice.kind is kind, f"{outcome.findings}\n{outcome.replicas}\n{incident}"
+        assert outcome.advice is not None, incident
+        assert outcome.advice.kind is kind, f"{outcome.findings}\n{outcome.replicas}\n{incident}"
         assert (incident.stall and incident.stall.kind) is stall
-        return incident.advice
+        return outcome.advice
 
 
 def resync_from_leader(ensemble, broken, kind=AdviceKind.RESYNC_FROM_LEADER):

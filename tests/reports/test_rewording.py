@@ -44,9 +44,10 @@ def build_sync_timeouts():
 def test_advice_depends_on_the_cause_only(build_logs, cause, advice, wording, tmp_path, monkeypatch):
     if wording:
         monkeypatch.setitem(REASON_BY_CAUSE, cause, wording)
-    incident = validate(outages.save(build_logs(), tmp_path / "logs")).incident
+    outcome = validate(outages.save(build_logs(), tmp_path / "logs"))
+    incident = outcome.incident
     assert (cause, REASON_BY_CAUSE[cause]) in {(error.cause, error.reason) for error in incident.complaints}
-    assert incident.advice.kind is advice
+    assert outcome.advice.kind is advice
 
 
 @pytest.mark.slow

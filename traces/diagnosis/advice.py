@@ -225,7 +225,7 @@ def _respect_probes(advice: Advice, outcome: Outcome) -> Advice:
 def add_advice(
     outcome: Outcome, conflict_kind: ConflictKind | None, facts: RecoveryFacts | None = None
 ) -> Outcome:
-    """Return the outcome with its action, which the incident and the repaired directory repeat."""
+    """Return the outcome with its action, which the repaired directory repeats."""
     known = facts or RecoveryFacts()
     incident = outcome.incident and replace(outcome.incident, conflict_kind=conflict_kind)
     outcome = replace(outcome, incident=incident)
@@ -248,7 +248,7 @@ def add_advice(
         return replace(item, advice=action or Advice(AdviceKind.BACK_UP_BEFORE_REPAIR))
 
     if incident:
-        incident = replace(incident, advice=advice, disruptions=tuple(map(advise, incident.disruptions)))
+        incident = replace(incident, disruptions=tuple(map(advise, incident.disruptions)))
     plan = advice.plan if advice else None
     repairs = list_planned_repairs(plan.procedure, outcome.recoveries) if plan and plan.procedure else {}
     if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE:
@@ -277,10 +277,10 @@ def add_advice(
 
 
 def recommend_next_step(incident: Incident) -> Advice | None:
-    """Return the incident's action or, before that is chosen, the remedy for its most important cause."""
+    """Return the remedy for the incident's most important cause."""
     # The description of a duplicate id already includes the fix.
-    if incident.advice or incident.conflict_kind is ConflictKind.DUPLICATE_ID:
-        return incident.advice
+    if incident.conflict_kind is ConflictKind.DUPLICATE_ID:
+        return None
     if any(damage.server in incident.out for damage in incident.damages):
         return Advice(AdviceKind.BACK_UP_BEFORE_REPAIR)
     if ongoing := [item for item in incident.disruptions if item.is_ongoing]:

@@ -39,9 +39,9 @@ def fail_to_start(logs, exception):
 
 
 def diagnose(logs, tmp_path):
-    """Validate the logs and return the incident and its summary."""
+    """Validate the logs and return the outcome and the summary of its incident."""
     outcome = validate(outages.save(logs, tmp_path / "logs"))
-    return outcome.incident, "\n".join(describe_incident(outcome))
+    return outcome, "\n".join(describe_incident(outcome))
 
 
 @pytest.mark.parametrize("before", [outages.healthy, outages.no_quorum])
@@ -57,13 +57,13 @@ def diagnose(logs, tmp_path):
     ids=["negative-length", "huge-length", "file", "permission", "timeout"],
 )
 def test_unusual_startup_error_is_quoted_with_a_safe_step(message, kind, before, tmp_path, golden):
-    incident, text = diagnose(fail_to_start(before(), wrap(message)), tmp_path)
+    outcome, text = diagnose(fail_to_start(before(), wrap(message)), tmp_path)
     assert (1, "start", message) in {
-        (error.server, error.about, error.reason) for error in incident.complaints
+        (error.server, error.about, error.reason) for error in outcome.incident.complaints
     }
     # A reset is advised only beside a quorum that has the server's data.
     is_reset = kind is AdviceKind.BACK_UP_BEFORE_REPAIR and before is outages.healthy
-    assert incident.advice.kind is (AdviceKind.RESYNC_FROM_LEADER if is_reset else kind)
+    assert outcome.advice.kind is (AdviceKind.RESYNC_FROM_LEADER if is_reset else kind)
     golden(text)
 
 
@@ -86,8 +86,8 @@ def test_unusual_startup_error_is_quoted_with_a_safe_step(message, kind, before,
     ids=["snapshot", "epoch", "crc", "length", "jaas", "swapped"],
 )
 def test_known_startup_error_without_a_quorum_keeps_the_data(message, kind, tmp_path):
-    incident, text = diagnose(fail_to_start(outages.no_quorum(), wrap(message)), tmp_path)
-    assert incident.advice.kind is kind
+    outcome, text = diagnose(fail_to_start(outages.no_quorum(), wrap(message)), tmp_path)
+    assert outcome.advice.kind is kind
     assert "version-2" not in text
 
 
@@ -105,20 +105,20 @@ def test_tls_error_is_not_blamed_on_the_network(refusals, tmp_path, golden):
     log.start()
     log.cannot_reach(2, 3, times=refusals)
     log.cannot_reach(2, 3, why=wrap(TRUST_ERROR), times=8)
-    incident, text = diagnose({1: log}, tmp_path)
-    assert incident.advice.kind is AdviceKind.FIX_TRUST_STORE
+    outcome, text = diagnose({1: log}, tmp_path)
+    assert outcome.advice.kind is AdviceKind.FIX_TRUST_STORE
     golden(text)
 
 
 def test_known_innermost_error_gets_its_remedy(tmp_path, golden):
-    incident, text = diagnose(fail_to_start(outages.healthy(), wrap("No space left on device")), tmp_path)
-    assert (incident.advice.kind, incident.advice.server) == (AdviceKind.FREE_DISK_SPACE, 1)
+    outcome, text = diagnose(fail_to_start(outages.healthy(), wrap("No space left on device")), tmp_path)
+    assert (outcome.advice.kind, outcome.advice.server) == (AdviceKind.FREE_DISK_SPACE, 1)
     golden(text)
 
 
 def test_server_ahead_of_its_leader_keeps_its_data(tmp_path, golden):
-    incident, text = diagnose(outages.promised_epoch(), tmp_path)
-    assert (incident.advice.kind, incident.advice.server) == (AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH, 1)
+    outcome, text = diagnose(outages.promised_epoch(), tmp_path)
+    assert (outcome.advice.kind, outcome.advice.server) == (AdviceKind.KEEP_SERVER_WITH_NEWER_EPOCH, 1)
     golden(text)
 
 

@@ -40,7 +40,7 @@ def serve(first=0):
 
 
 def advise(logs, tmp_path):
-    return validate(outages.save(logs, tmp_path / "logs")).incident.advice
+    return validate(outages.save(logs, tmp_path / "logs")).advice
 
 
 def test_resets_a_server_that_the_current_leader_synchronized(tmp_path):

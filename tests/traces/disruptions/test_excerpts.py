@@ -244,7 +244,7 @@ def test_excerpt_gets_its_error_and_a_next_step(name, has_times, tmp_path):
     (tmp_path / "excerpt.log").write_text(format_records(records, has_times=has_times))
     outcome = validate(tmp_path / "excerpt.log")
     assert any(line.startswith("Cause") and expected in line for line in describe_outcome(outcome))
-    assert outcome.incident.advice.kind.name == advice
+    assert outcome.advice.kind.name == advice
 
 
 @pytest.mark.parametrize(
@@ -318,7 +318,7 @@ def test_lines_before_the_first_known_message_are_read(tmp_path):
 def test_output_of_the_jvm_belongs_to_the_only_container(tmp_path):
     text = "zk-1 | " + format_records([TIMEOUT]) + "java.lang.OutOfMemoryError: Java heap space\n"
     (tmp_path / "excerpt.log").write_text(text)
-    assert validate(tmp_path / "excerpt.log").incident.advice.kind.name == "ADD_MEMORY"
+    assert validate(tmp_path / "excerpt.log").advice.kind.name == "ADD_MEMORY"
 
 
 @pytest.mark.parametrize(
@@ -357,7 +357,7 @@ def test_error_directly_before_the_end_of_a_role_is_its_cause(tmp_path):
         ("QuorumPeer", "PeerState set to LOOKING", ""),
     ]
     (tmp_path / "excerpt.log").write_text(format_records(records).replace("04:01:00,000", "04:00:00,001"))
-    assert validate(tmp_path / "excerpt.log").incident.advice.kind.name == "FIX_LISTEN_ADDRESS"
+    assert validate(tmp_path / "excerpt.log").advice.kind.name == "FIX_LISTEN_ADDRESS"
 
 
 @pytest.mark.slow
@@ -388,7 +388,7 @@ def test_election_that_times_out_although_a_peer_answers(tmp_path):
     (tmp_path / "excerpt.log").write_text(text.replace("04:01:", "04:00:").replace("04:03:", "04:02:"))
     outcome = validate(tmp_path / "excerpt.log")
     assert any(line.startswith("Cause") and "keeps timing out" in line for line in describe_outcome(outcome))
-    assert outcome.incident.advice.kind.name == "CHECK_QUORUM"
+    assert outcome.advice.kind.name == "CHECK_QUORUM"
 
 
 def test_leading_state_in_a_notification_is_no_evidence_of_a_quorum(tmp_path):
@@ -404,4 +404,4 @@ def test_leading_state_in_a_notification_is_no_evidence_of_a_quorum(tmp_path):
 def test_error_about_writing_a_file_points_to_its_permissions(tmp_path):
     record = ("QuorumPeer", "Error writing next dynamic config file to disk: ", "")
     (tmp_path / "excerpt.log").write_text(format_records([record]).replace("WARN ", "ERROR"))
-    assert validate(tmp_path / "excerpt.log").incident.advice.kind.name == "CHECK_FILE_ACCESS"
+    assert validate(tmp_path / "excerpt.log").advice.kind.name == "CHECK_FILE_ACCESS"

@@ -252,7 +252,7 @@ def test_no_election_is_advised_if_the_stranded_server_may_have_more(old, new, r
     assert (folder / "zk3/zookeeper.log").read_text() != (
         recordings / "stranded/zk3/zookeeper.log"
     ).read_text()
-    advice = validate(folder).incident.advice
+    advice = validate(folder).advice
     assert advice.kind.name in ("KEEP_SERVER_WITH_NEWER_EPOCH", "COPY_DATA_DIRECTORIES")
 
 

@@ -60,7 +60,7 @@ def test_follower_with_a_full_disk_is_unavailable():
     outcome = validate(ARCHIVE)
     incident = outcome.incident
     assert (outcome.status, incident.out, incident.leader) == (Status.OUTAGE, (1,), 3)
-    assert (incident.advice.kind, incident.advice.server) == (AdviceKind.FREE_DISK_SPACE, 1)
+    assert (outcome.advice.kind, outcome.advice.server) == (AdviceKind.FREE_DISK_SPACE, 1)
 
 
 @pytest.mark.slow
@@ -187,7 +187,7 @@ def test_silent_loop_is_not_described_as_a_fatal_error(tmp_path):
     assert "server 1 stopped and restarted: no error was logged (5 times" in " ".join(
         describe_outcome(outcome)
     )
-    assert (outcome.incident.advice.kind, outcome.incident.advice.peers) == (
+    assert (outcome.advice.kind, outcome.advice.peers) == (
         AdviceKind.FIND_STOP_REASON,
         (1,),
     )

@@ -270,7 +270,7 @@ def test_names_a_standalone_server_beside_the_ensemble(
     )
     assert main(["validate", str(save(logs, tmp_path / "logs"))]) == 1
     assert "split brain: server 1 runs standalone" in " ".join(capsys.readouterr().out.split())
-    assert validate(tmp_path / "logs").incident.advice == Advice(AdviceKind.CHECK_STANDALONE_SERVER)
+    assert validate(tmp_path / "logs").advice == Advice(AdviceKind.CHECK_STANDALONE_SERVER)
 
 
 def start_empty_quorum() -> Logs:

@@ -33,7 +33,7 @@ def test_client_of_a_later_epoch_shows_a_probable_loss(tmp_path, capsys, redact)
     text = " ".join(capsys.readouterr().out.split())
     assert "a client has seen zxid 0x2000000ca, but server 3 had only 0x100000000" in text
     assert "another ensemble" in text
-    assert validate(folder).incident.advice.kind is AdviceKind.PRESERVE_ALL_VOLUMES
+    assert validate(folder).advice.kind is AdviceKind.PRESERVE_ALL_VOLUMES
 
 
 @pytest.mark.slow

@@ -42,11 +42,11 @@ def test_absent_server_must_be_copied_before_it_starts(tmp_path):
     logs = elect_without_old_leader(is_wiped=True)
     outcome = validate(save({sid: logs[sid] for sid in (1, 2)}, tmp_path / "r"))
     assert outcome.status is Status.INCONCLUSIVE
-    assert (outcome.incident.advice.kind, outcome.incident.advice.peers) == (
+    assert (outcome.advice.kind, outcome.advice.peers) == (
         AdviceKind.BACK_UP_BEFORE_START,
         (3,),
     )
-    assert {item.advice for item in outcome.disruptions if item.is_ongoing} <= {outcome.incident.advice}
+    assert {item.advice for item in outcome.disruptions if item.is_ongoing} <= {outcome.advice}
 
 
 @pytest.mark.slow

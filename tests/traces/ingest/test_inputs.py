@@ -187,7 +187,7 @@ def test_duplicate_server_id_is_inconclusive(tmp_path: Path, golden) -> None:
     outcome = validate(tmp_path)
     assert outcome.verdict == "inconclusive"
     assert outcome.incident is not None
-    assert (outcome.incident.conflict_kind, outcome.incident.advice) == (ConflictKind.DUPLICATE_ID, None)
+    assert (outcome.incident.conflict_kind, outcome.advice) == (ConflictKind.DUPLICATE_ID, None)
     golden(outcome.reason)
 
 

@@ -45,7 +45,7 @@ def test_operator_error_is_data_loss(name, after, until, holders, replaced):
 
 @pytest.mark.slow
 def test_stopped_servers_with_the_only_copies_must_not_start():
-    advice = validate(OPERATORS / "grown-lagging-first.tar.gz").incident.advice
+    advice = validate(OPERATORS / "grown-lagging-first.tar.gz").advice
     assert (advice.kind, advice.peers) == (AdviceKind.BACK_UP_BEFORE_START, (2, 3))
 
 

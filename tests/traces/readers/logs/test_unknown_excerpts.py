@@ -67,7 +67,7 @@ def test_frames_show_what_failed(name, prefix, tmp_path):
 
 def test_error_that_only_a_server_throws_needs_no_frame(tmp_path):
     (tmp_path / "paste.txt").write_text("It says java.lang.RuntimeException: My id 4 not in the peer list")
-    assert validate(tmp_path / "paste.txt").incident.advice.kind.name == "ADD_TO_PEER_LIST"
+    assert validate(tmp_path / "paste.txt").advice.kind.name == "ADD_TO_PEER_LIST"
 
 
 def test_innermost_cause_is_quoted(tmp_path):
