@@ -8,12 +8,12 @@ from random import Random
 
 import pytest
 
+from zabcheck.api import classify_check
 from zabcheck.checker.counterexample.builder import diff_states, render_state
 from zabcheck.checker.counterexample.replay import find_initial_index
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import build_selection
-from zabcheck.checks.search import prepare_query
 from zabcheck.model import COMPONENTS, MODEL_NAMES, shipped
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.state.log import Stored
@@ -55,7 +55,7 @@ def check_watch(label, text, value):
 @pytest.mark.parametrize("case", CASES)
 def test_random_walks_show_each_value_in_its_own_notation(case):
     model = shipped(case.split()[0])
-    scope = prepare_query(model, CASES[case]).scope
+    scope = classify_check(model).phases.prepare(model, CASES[case]).scope
     evaluator = Evaluator(model, scope, build_selection(model, scope, ()))
     random, counts, shown = Random(SEED), Counter(), {}
     index_of = {field.label: index for index, field in enumerate(evaluator.schema.fields)}
