@@ -15,7 +15,7 @@ without a verdict. By the model-labelled classes of surviving_mutants.toml, 12 s
 change runs but violate no guarantee, and the rest may do harm. That file lists 4 more that may do harm, from outside
 the sample.
 
-The searches take 335 of the 392 branches in `protocol/` and `state/storage.py`;
+The searches take 334 of the 390 branches in `protocol/` and `state/storage.py`;
 tests/model/zookeeper/untaken_branches.toml has the others. The score of the harmful changes in blind_mutants.toml, in
 the same folder, omits the search from generated disks on three servers. That search was designed with the twentieth
 change in view, and rejects it.

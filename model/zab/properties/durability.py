@@ -130,10 +130,8 @@ def committed_log_kept(before: State, after: State, server: Id) -> Verdict:
 @model.invariant(name="PrimaryIntegrity", over=server_and_epoch, needs=NEEDS_GHOSTS)
 def primary_integrity(state: State, server: Id, epoch: int) -> Verdict:
     """Check that the leader of ``epoch`` had delivered, before broadcasting, all older deliveries."""
-    check, deliveries = (
-        broadcast_properties.check_primary_integrity,
-        cast("Deliveries", state.ghosts.deliveries),
-    )
+    check = broadcast_properties.check_primary_integrity
+    deliveries = cast("Deliveries", state.ghosts.deliveries)
     return check_all(
         check(server, get_delivered(state.servers[server]), epoch, known)
         and check(None, deliveries.list_txns(), epoch, known)
