@@ -55,14 +55,3 @@ def read_fingerprints(file: Path) -> LineFingerprints | None:
         return LineFingerprints(file.read_bytes().decode("utf-8", "replace"))
     except OSError:
         return None
-
-
-def fingerprint_file_line(file: Path, line: int) -> str | None:
-    """Return the fingerprint of a line, or ``None`` if the line does not exist or the file is too large."""
-    fingerprints = read_fingerprints(file)
-    return fingerprints.compute(line) if fingerprints else None
-
-
-def fingerprint_text_line(text: str, line: int) -> str | None:
-    """Return the fingerprint of a line, or ``None`` if the line does not exist."""
-    return LineFingerprints(text).compute(line)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from zabcheck.reports.ci_formats.sarif_fingerprint import fingerprint_file_line, fingerprint_text_line
+from zabcheck.reports.ci_formats.sarif_fingerprint import LineFingerprints, read_fingerprints
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     ],
 )
 def test_matches_github_fingerprint(text: str, line: int, expected: str | None) -> None:
-    assert fingerprint_text_line(text, line) == expected
+    assert LineFingerprints(text).compute(line) == expected
 
 
 def test_directory_and_missing_file_have_no_fingerprint(tmp_path: Path) -> None:
-    assert fingerprint_file_line(tmp_path, 1) is None
-    assert fingerprint_file_line(tmp_path / "nothing", 1) is None
+    assert read_fingerprints(tmp_path) is None
+    assert read_fingerprints(tmp_path / "nothing") is None

@@ -419,7 +419,8 @@ def test_check_leaves_the_interpreter_unchanged(tmp_path: Path, monkeypatch: pyt
 
 def test_reads_the_value_stack_of_a_calling_frame() -> None:
     def read_caller() -> list[Any]:
-        return frame_stack.read_value_stack(sys._getframe(1))[1]  # noqa: SLF001
+        frame = sys._getframe(1)  # noqa: SLF001
+        return frame_stack.read_stack_at(frame, frame_stack.get_position(frame))
 
     first, second = object(), object()
     *_, stack = [first, second, read_caller()]

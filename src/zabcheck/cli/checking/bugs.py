@@ -12,7 +12,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_status_line
-from zabcheck.cli.options import require_kazoo
 from zabcheck.cli.output import open_empty_folder
 from zabcheck.cli.releases import CATALOG_LIMIT, resolve_bugs, show_bugs
 from zabcheck.cli.report_writer import (
@@ -132,9 +131,8 @@ def _test_build(args: argparse.Namespace) -> int:
 
 def _run_schedules(schedules: Sequence[AnySchedule], args: argparse.Namespace) -> list[ScheduleResult]:
     """Run the schedules in order. After an interrupt, return the results of those that finished."""
-    with require_kazoo():
-        from zabcheck.conformance.apache.smoke_test import require_dependencies, require_working_build
-        from zabcheck.conformance.builds.runner import run_schedule
+    from zabcheck.conformance.apache.smoke_test import require_dependencies, require_working_build
+    from zabcheck.conformance.builds.runner import run_schedule
 
     jars, results = Path(args.jars), list["ScheduleResult"]()
     with InterruptHandler(quiet=args.quiet) as interrupts, suppress(StopSearch), _clear_status_line():

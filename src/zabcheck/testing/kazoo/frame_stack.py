@@ -116,12 +116,6 @@ def _compute_position(code: CodeType, last_instruction: int) -> Position:
     )
 
 
-def read_value_stack(frame: FrameType) -> tuple[int, list[Any]]:
-    """Return the instruction offset of a suspended frame and the values on its stack, with ``None`` for NULL slots."""
-    position = get_position(frame)
-    return position.offset, read_stack_at(frame, position)
-
-
 def read_stack_at(frame: FrameType, position: Position) -> list[Any]:
     """Return the values on the stack of a frame that is suspended at ``position``."""
     frame_address = _read_word(id(frame) + F_FRAME).value
