@@ -18,14 +18,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
 
 _LINE_WIDTH = 88  # the default of black and ruff
-_EARLIER_SIGNATURE = re.compile(
-    r"^Written by zabcheck check --write-test\.\n(zabcheck 0\.[1-5]\.|\Z)", re.MULTILINE
-)
-
-
-def has_varied_scope(docstring: str) -> bool:
-    """Return whether a release up to 0.5.0 generated this module, and so wrote the scope with the variants applied."""
-    return bool(_EARLIER_SIGNATURE.search(docstring))
 
 
 def generate_regression_test(result: CheckResult, model: str, initial: int = 0) -> str | None:

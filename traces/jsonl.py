@@ -12,8 +12,9 @@ import msgspec
 from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off, strip_padding
+from zabcheck.former_names import translate_release
 from zabcheck.input_limits import JSON_LINE_LENGTH
-from zabcheck.traces.event import SCHEMA, Event, Hex, Recording
+from zabcheck.traces.event import SCHEMA, Event, Hex, Recording, Started
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -93,6 +94,8 @@ def _decode_event(line: bytes) -> Base:
         event = _build_decoder().decode(_encoder.encode(fields))
     if isinstance(event, Recording):
         EVENT_LOG.require_supported(event.schema)
+    if isinstance(event, Recording | Started) and event.release:
+        return msgspec.structs.replace(event, release=translate_release(event.release))
     return event
 
 

@@ -614,7 +614,7 @@ class Model(Generic[C]):
         return scope
 
     def property_name(self, name: str) -> str:
-        """Resolve a former property name to the current one; return any other name unchanged."""
+        """Resolve the label of a property to its name; return any other name unchanged."""
         return self.glossary.present(name, self.properties)
 
     def identities_of(self, scope: C) -> list[tuple[Id, ...]]:

@@ -1,4 +1,4 @@
-"""The catalog of property names that models and trace validation share, with their descriptions and former names."""
+"""The catalog of property names that models and trace validation share, with their descriptions and labels."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from zabcheck.checker.diagnostics import abbreviate_names
-from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -41,43 +40,27 @@ def format_names(names: Iterable[str], labels: PropertyLabels, *, is_complete: b
 
 @dataclass(frozen=True)
 class Glossary:
-    """A catalog of properties by name, with the former names of renamed ones."""
+    """A catalog of properties by name."""
 
     entries: Mapping[str, Entry] = field(default_factory=dict)
-    former: Mapping[str, str] = field(default_factory=dict)
-    """Maps former names that still work to the current names."""
-    changed: Mapping[str, str] = field(default_factory=dict)
-    """Maps former names that now denote another property to the current names."""
-    labels: PropertyLabels = field(default_factory=PropertyLabels)
+    labels: PropertyLabels = field(default_factory=PropertyLabels, kw_only=True)
     """The labels of the main properties."""
 
     def present(self, name: str, known: Collection[str]) -> str:
-        """Return the current name, among ``known``, of the property that is or was called ``name``; else ``name``.
-
-        Raises:
-            UsageError: ``name`` now denotes a different property.
-        """
+        """Return the name, among ``known``, of the property with this name or label; else ``name``."""
         if name in known:
             return name
-        if (new := self.changed.get(name)) in known:
-            description = self.entries[name].sentence
-            raise UsageError(
-                f"property '{name}' was renamed to '{new}' in this model",
-                hint=f"use '{new}'; '{name}' now names a different property: {description.removesuffix('.')}",
-            )
-        new = self.former.get(name)
-        return new if new is not None and new in known else name
+        return next((key for key, label in self.labels.items() if label == name and key in known), name)
 
 
-class AliasedDict(dict[str, V]):
-    """A dict keyed by property name in which lookups also accept former names."""
+class LabeledDict(dict[str, V]):
+    """A dict keyed by property name in which lookups also accept labels."""
 
     def __init__(self, glossary: Glossary, items: Mapping[str, V]) -> None:
         super().__init__(items)
         self._glossary = glossary
 
-    def __missing__(self, name: str) -> V:
-        current_name = self._glossary.present(name, self)
-        if current_name not in self:
-            raise KeyError(name)
-        return self[current_name]
+    def __missing__(self, label: str) -> V:
+        if (name := self._glossary.present(label, self)) not in self:
+            raise KeyError(label)
+        return self[name]

@@ -29,8 +29,7 @@ def option(
     The value is an integer between ``minimum`` and ``maximum``, or one of ``choices``. ``known`` resolves aliases of
     the choices: it returns the choice and a note, a `Remark` that warns, or ``""``; or it raises `UsageError`. The
     summary of a result lists a ``minor`` option only if it differs from its default. Checkpoints and traces that were
-    stored before the option existed use the value ``formerly``, if it is given, and otherwise the default. A
-    checkpoint that was written with a number between ``formerly`` and the default resumes with that number.
+    stored before the option existed use the value ``formerly``, if it is given, and otherwise the default.
     """
     metadata = {"help": help, "minimum": minimum, "maximum": maximum, "choices": choices, "known": known}
     return dataclasses.field(default=default, metadata=metadata | {"minor": minor, "formerly": formerly})
@@ -66,6 +65,11 @@ def list_options(scope: type) -> tuple[dataclasses.Field[Any], ...]:
     """Return the fields of a scope class that were declared with `option`."""
     require_dataclass(scope)
     return tuple(f for f in dataclasses.fields(scope) if "help" in f.metadata)
+
+
+def read_choices(scope: type) -> dict[str, tuple[str, ...]]:
+    """Return the choices of each option of a scope class. A number has none."""
+    return {f.name: f.metadata["choices"] for f in list_options(scope)}
 
 
 def resolve_choice_aliases(

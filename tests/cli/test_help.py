@@ -52,7 +52,7 @@ def test_the_first_40_lines_have_the_common_bounds(zabcheck, monkeypatch: pytest
     top, advanced = "\n".join(text.splitlines()[:40]), text.partition("\nadvanced options")[2]
     assert top.count("(default:") == len(COMMON_BOUNDS)
     assert re.findall(r"^  --([\w-]+)", top, re.MULTILINE) == COMMON_BOUNDS
-    for option in ("revision", "counter", "window", "late-acks", "engine", "store", "junit", "sarif"):
+    for option in ("counter", "window", "late-acks", "engine", "store", "junit", "sarif"):
         assert f"\n  --{option} " in advanced
 
 

@@ -107,7 +107,7 @@ def test_json_includes_variant_labels(zabcheck: Callable[..., Any]) -> None:
     assert json.loads(zabcheck("models", "zookeeper", "--json", "-").out)["harmless_variants"] == harmless
     assert all(v["switch"] == ("=" in name) for name, v in variants.items())
     assert variants["epoch-marker=no"]["used_by"] == ["ZOOKEEPER-1653", "ZOOKEEPER-2354"]
-    assert variants["log-writes-fail=yes"]["used_by"] == ["ZOOKEEPER-4882"]
+    assert variants["stops-when-log-fails=no"]["used_by"] == ["ZOOKEEPER-4882"]
 
 
 def test_json_describes_scope_properties_and_variants(zabcheck: Callable[..., Any]) -> None:

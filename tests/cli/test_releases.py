@@ -51,7 +51,7 @@ def test_the_loss_without_a_fault_is_the_first_row(zabcheck) -> None:
 @pytest.mark.slow
 def test_newer_release_is_treated_as_the_last_cataloged_one(zabcheck, golden_output) -> None:
     golden_output(zabcheck("releases", "3.9.7"))
-    golden_output(zabcheck("releases", "mended"))
+    golden_output(zabcheck("releases", "fixed"))
 
 
 def test_rejects_unknown_release_line(zabcheck, golden_error) -> None:

@@ -13,7 +13,7 @@ from zabcheck.checker import Options, check
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model import COMPONENTS, models, properties, shipped
-from zabcheck.model.properties import MODEL_GLOSSARY, PROPERTIES, RECORDING_GLOSSARY
+from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.linearizability.outcome import PROPERTY_BY_CONSISTENCY
 from zabcheck.traces.step_matching.log_outcome import REFINEMENT_PROPERTY
 
@@ -55,35 +55,13 @@ def test_every_violable_property_states_its_consequence() -> None:
     assert [entry.fault for entry in PROPERTIES.values() if entry.fault.endswith(".")] == []
 
 
-@pytest.mark.parametrize("old", MODEL_GLOSSARY.former)
-def test_former_name_resolves_to_its_property(old: str) -> None:
-    resolving = [
-        model
-        for model in models().values()
-        if old not in model.properties and model.property_name(old) in model.properties
-    ]
-    assert resolving
-    assert {model.property_name(old) for model in resolving} == {MODEL_GLOSSARY.former[old]}
-
-
-def test_former_recording_names_map_to_current_properties() -> None:
-    names = {prop.name for prop in RECORDING_PROPERTIES}
-    assert set(RECORDING_GLOSSARY.former.values()) <= names
-    assert not RECORDING_GLOSSARY.former.keys() & names
-
-
 @pytest.mark.slow
-def test_former_name_works_in_options_results_and_stepper() -> None:
-    zab = models()["zab"]
-    result = check(zab, {"servers": 2, "timeouts": 0, "epochs": 1}, Options(properties=("EpochOrder",)))
-    assert list(result.properties) == ["EpochFiles"]
-    assert result.properties["LogEpoch"].verdict == "holds"
+def test_label_works_in_options_results_and_stepper() -> None:
+    zab, options = models()["zab"], Options(properties=("CommittedSurvives",))
+    result = check(zab, {"servers": 2, "timeouts": 0, "epochs": 1}, options)
+    assert result.selected == ("P1s",)
+    assert result.properties["CommittedSurvives"] is result.properties["P1s"]
     stepper = Stepper(zab, zab.scope())
-    assert not stepper.get_status(stepper.initial[0], "EpochOrder").violated
+    assert not stepper.get_status(stepper.initial[0], "CommittedSurvives").violated
     with pytest.raises(KeyError):
-        result.properties["EpochOrders"]
-
-
-def test_a_former_name_does_not_hide_a_current_property():
-    resolved = [models()[name].property_name("CommittedLogDurability") for name in ("zab", "zookeeper")]
-    assert resolved == ["CommittedLogKept", "CommittedLogDurability"]
+        result.properties["CommittedSurvive"]

@@ -14,10 +14,6 @@ from zabcheck.model.formatting import join_with_and
 LATEST_PATCH = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 7, "3.9": 6}
 # Pseudo-releases: the development branch, and that branch with the proposed fixes of the modeled bugs.
 MASTER, FIXED = "master", "fixed"
-# Former names, which older gate files and reports still contain.
-RELEASE_ALIASES = {"mended": FIXED}
-# Checkpoints of zabcheck 0.5.0 and earlier store these releases as their predecessors.
-FORMERLY_TREATED_AS = {"3.8.7": "3.8.6", "3.9.6": "3.9.5"}
 NUMBERED_RELEASES = tuple(
     f"{line}.{patch}" for line, last in LATEST_PATCH.items() for patch in range(last + 1)
 )
@@ -45,8 +41,8 @@ def match_release(version: str) -> tuple[str, str | Remark]:
         UsageError: the string is not a version, or its release line is not covered.
     """
     text = version.strip().removeprefix("v")
-    if (name := RELEASE_ALIASES.get(text, text)) in RELEASE_NAMES:
-        return name, ""
+    if text in RELEASE_NAMES:
+        return text, ""
     if re.fullmatch(r"[\w.]+(,[\w.]+)+", text):
         raise UsageError(f"'{version}' is a list of releases", hint="give one release at a time")
     match = re.match(r"(\d{1,9})\.(\d{1,9})(?:\.(\d{1,9}))?", text)

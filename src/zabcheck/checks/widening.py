@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.counterexample.builder import build_counterexample
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import ViolationContext
-from zabcheck.checker.dsl.property_catalog import AliasedDict
+from zabcheck.checker.dsl.property_catalog import LabeledDict
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.exploration.early_stop import build_unstarted_result
@@ -113,7 +113,7 @@ def _replay(
         verdict="violated",
         reason="",
         stop_reason=None,
-        properties=AliasedDict(model.glossary, {prop.name: verdict}),
+        properties=LabeledDict(model.glossary, {prop.name: verdict}),
         counterexample=trace,
         known_bugs=causes,
     )

@@ -9,6 +9,7 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import IntegerParser, parse_memory
+from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import MAX_WORKERS, count_usable_cpus
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
@@ -23,6 +24,7 @@ from zabcheck.cli.output import (
 )
 from zabcheck.cli.report_writer import ReportWriter, add_ci_options, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
+from zabcheck.former_names import REVISION
 from zabcheck.gate.config import read_gate_file
 from zabcheck.gate.example import build_example
 from zabcheck.gate.matrix import expand_tables
@@ -43,6 +45,9 @@ from zabcheck.reports.json import encode_verbatim
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from zabcheck.gate.config import GateTable
+    from zabcheck.gate.matrix import GateCheck
 
 DEFAULT_GATE_FILE = "zabcheck.toml"
 DEFAULT_EVIDENCE_DIRECTORY = "zabcheck-evidence"
@@ -113,6 +118,7 @@ def run(arguments: Sequence[str]) -> int:
     except UsageError:
         evidence.remove()  # stale evidence must not outlive a failed run
         raise
+    _warn_of_revisions(gate_file.tables, checks)
     if parsed.list:
         writer.write_json([{"cell": check.title, "expected": str(check.expected)} for check in checks])
         if writer.prints_text:
@@ -143,6 +149,17 @@ def run(arguments: Sequence[str]) -> int:
         brief=summary,
     )
     return STATUS_BY_VERDICT[decide_gate_verdict(counts)]
+
+
+def _warn_of_revisions(tables: Sequence[GateTable], checks: Sequence[GateCheck]) -> None:
+    """Say that a table which pinned a revision of a built-in model now checks today's model."""
+    kept_lines = {check.line for check in checks if format_flag(REVISION) in check.command}
+    for table in tables:
+        if REVISION in table.values and table.line not in kept_lines:
+            warning = table.make_error(
+                REVISION, "this key has no effect, and today's model is checked; remove it"
+            )
+            print_stderr(f"zabcheck: warning: {warning.message}")
 
 
 def _write_example(path: Path) -> None:

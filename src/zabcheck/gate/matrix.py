@@ -21,6 +21,7 @@ from zabcheck.cli.validation.model_trace import find_model_option
 from zabcheck.gate.build_table import list_build_commands
 from zabcheck.gate.config import VACUOUS_KEY, expand_pattern
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, NO_VIOLATION, Expectation, parse_expectation
+from zabcheck.gate.former_arguments import translate_command
 from zabcheck.gate.options import (
     JSON_TYPES,
     PARSERS,
@@ -33,6 +34,7 @@ from zabcheck.gate.options import (
     has_json_type,
     is_repeatable,
 )
+from zabcheck.gate.process import runs_user_code
 from zabcheck.input_limits import GATE_CHECKS
 from zabcheck.model import shipped
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
@@ -171,12 +173,14 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
         for combination in itertools.product(*choices):
             arguments = dict(zip(keys, combination, strict=True))
             worker_arguments = arguments.pop("workers", ())
-            command = (
+            command: tuple[str, ...] = (
                 table.command,
                 *([] if subject is None else [subject]),
                 *itertools.chain(*arguments.values()),
                 *expected.arguments,
             )
+            if not runs_user_code(command):  # only the check's own process loads a user's model
+                command = translate_command(command)
             parsed = _parse_command(table, (*command, *worker_arguments), expected)
             max_memory = getattr(parsed, "max_memory", None)
             if max_memory and max_memory > memory:

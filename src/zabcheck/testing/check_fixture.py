@@ -32,9 +32,9 @@ from zabcheck.option_parsing import (
 from zabcheck.reports.ci_formats.suite import LEVEL_BY_STATUS, join_paragraphs
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
-from zabcheck.reports.regression_test import has_varied_scope
 from zabcheck.testing.check_use import CheckUse, CheckUses
 from zabcheck.testing.failures import fail_on_checker_error, fail_test, locate_assertion
+from zabcheck.testing.generated_tests import has_varied_scope, read_options, read_property
 from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats, record_warnings
 from zabcheck.testing.schedule import Schedule
 from zabcheck.testing.state_merging import describe_missing_merging
@@ -73,7 +73,7 @@ class CheckFixture:
                 model = resolve_dotted_name(model, self._folder)
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
             loaded = load_model(self._folder / str(model) if is_file else model)
-            kind = classify_check(loaded)
+            kind, options = classify_check(loaded), read_options(self._item, loaded, options)
             inputs = RESTART_INPUTS if kind is CheckKind.RESTART else ("quorum",) * accepts_zoo_cfg(loaded)
             bounds = {*(f.name for f in scope_options(loaded.scope)), *inputs}
             for name in (REPORTING_OPTIONS - bounds) & set(options):
@@ -135,6 +135,7 @@ class ModelAssertions:
 
     def violated_by(self, name: str) -> CheckResult:
         """Assert that the property ``name`` is violated in the scope. Others are checked only if selected."""
+        name = read_property(self.item, self.model, name)
         query, result = self._run_query(name)
         if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
             _fail_check(self, query, result, f"{name} to be violated")
@@ -142,6 +143,7 @@ class ModelAssertions:
 
     def reaches(self, name: str) -> CheckResult:
         """Assert that the search reaches the goal ``name``, even if a limit ends it early."""
+        name = read_property(self.item, self.model, name)
         query, result = self._run_query(name, witness=name)
         if result.properties[self.model.property_name(name)].verdict != "reached":
             _fail_check(self, query, result, f"{name} to be reached")
@@ -190,7 +192,7 @@ class ModelAssertions:
         variants = (*as_tuple(words.get("variant")), *as_tuple(words.get("bug")))
         properties = (*as_tuple(words.get("property")), *properties)
         options = parse_search_options(words | {"property": properties, "witness": witness})
-        stored = StoredQuery(self.scope, variants, _is_earlier_generated_test(self.item), is_editable=True)
+        stored = StoredQuery(self.scope, variants, has_varied_scope(self.item), is_editable=True)
         return self._kind.phases.restore(self.model, stored, None, options).with_warnings(self._warnings)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
@@ -202,14 +204,6 @@ class ModelAssertions:
             result = self._kind.phases.run(query, self._search_words.get("engine"))
         record_caveats(self.item, result)
         return query, result
-
-
-def _is_earlier_generated_test(item: pytest.Item) -> bool:
-    """Return whether ``item`` is the test that a release up to 0.5.0 wrote, and not one that a user has added."""
-    module = getattr(item, "module", None)
-    if module is None or not has_varied_scope(module.__doc__ or ""):
-        return False
-    return next((name for name in vars(module) if name.startswith("test_")), None) == item.name
 
 
 def _fail_check(claims: ModelAssertions, query: Query, result: CheckResult, claim: str) -> NoReturn:

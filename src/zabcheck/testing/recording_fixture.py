@@ -126,7 +126,9 @@ class RecordingFixture:
 
     def rejected_by(self, name: str) -> Outcome:
         """Assert that the recording conclusively violates the property ``name``."""
-        if not self.outcome.violates(name):
+        with fail_on_checker_error():
+            is_violated = self.outcome.violates(name)
+        if not is_violated:
             self._fail(f"{name} to be violated", undecided=self.outcome.verdict == "inconclusive")
         return self.outcome
 

@@ -38,8 +38,8 @@ def test_a_stored_trace_in_the_earlier_order_replays(stored_steps):
 
 
 @pytest.mark.slow
-def test_a_schedule_in_the_earlier_order_runs_to_its_end(check):
+def test_a_schedule_in_the_earlier_order_runs_to_its_end(zabcheck):
     steps = (ELECT, "learner_process_diff(1, 2)", SEND, "learner_process_newleader(1, 2)")
-    schedule = check("zookeeper", servers=2, discovery="coarse").along(*steps)
+    schedule = zabcheck("zookeeper", servers=2, discovery="coarse").along(*steps)
     with pytest.raises(pytest.fail.Exception, match="holds after all 4 steps"):
         schedule.violates("P1s")

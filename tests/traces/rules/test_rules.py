@@ -446,13 +446,12 @@ def test_later_round_may_be_ignored_during_finalize_wait(next_round: int, findin
     assert [f.property for f in story.outcome().findings] == findings
 
 
-def test_violates_accepts_former_property_name() -> None:
+def test_violates_tells_the_properties_apart() -> None:
     story = legal()
     drop("s3/log", Counted, 1)(story)
     outcome = story.outcome()
     assert outcome.violates("CommitSupport")
-    assert outcome.violates("CommitQuorum")
-    assert not outcome.violates("ActivationQuorum")
+    assert not outcome.violates("ActivationSupport")
 
 
 def test_reports_server_that_reloads_more_than_trunc_allows() -> None:

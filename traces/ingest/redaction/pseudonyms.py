@@ -10,7 +10,7 @@ import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING
 
-from zabcheck.model.zookeeper.catalog.versions import RELEASE_ALIASES, RELEASE_NAMES
+from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES
 from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.inputs import STANDARD_INPUT
 
@@ -159,7 +159,7 @@ class PseudonymTable:
 
     def redact_release(self, release: str) -> str:
         """Keep a ZooKeeper version, without any vendor suffix."""
-        if release in RELEASE_NAMES or release in RELEASE_ALIASES:
+        if release in RELEASE_NAMES:
             return release
         match = RELEASE_PATTERN.match(release)
         if match is None:

@@ -19,7 +19,6 @@ from zabcheck.model.zookeeper.catalog.versions import (
         ("3.8.3", "3.8.3"),
         ("v3.8.3", "3.8.3"),
         ("master", "master"),
-        ("mended", "fixed"),
         ("3.9.7", "3.9.6"),
         ("3.8.99", "3.8.7"),
         ("3.10.0", "master"),
