@@ -110,10 +110,6 @@ class CheckpointError(UsageError):
     """A checkpoint that is damaged, or belongs to another query."""
 
 
-class OtherQueryError(CheckpointError):
-    """A checkpoint belongs to a query with other options."""
-
-
 class StaleCheckpointError(CheckpointError):
     """The states in a checkpoint cannot be reused; the message gives the reason."""
 

@@ -10,7 +10,7 @@ from zabcheck.checker.counterexample.replay import build_violation_context
 from zabcheck.checker.counterexample.unreduced import UnconfirmedTraceError, replay_unreduced
 from zabcheck.checker.diagnostics import StopCause, StopReason, abbreviate_names
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, Property, PropertyKind
-from zabcheck.checker.dsl.property_catalog import NO_ENTRY, AliasedDict
+from zabcheck.checker.dsl.property_catalog import NO_ENTRY, LabeledDict
 from zabcheck.checker.dsl.scope import list_main_bounds
 from zabcheck.checker.evaluation.assertion_log import describe_discarded
 from zabcheck.checker.exploration.problem import UNDECIDED_UNDER_SYMMETRY, read_peak_memory
@@ -37,10 +37,6 @@ if TYPE_CHECKING:
 
 EXEMPT_AT_BOUND = "required only from states with spare bounds"
 BOUNDED_LIVENESS = "liveness beyond the bounds, which can hide a livelock"
-SYMMETRIC = (
-    "the steps in the checkpoint are symmetric; the earlier release that wrote it may have tested only some "
-    "permutations of the ids (omit --resume to test all)"
-)
 ASYMMETRIC_START = (
     "the initial states are not symmetric, so the count without symmetry reduction also includes the states that "
     "their permutations lead to"
@@ -97,8 +93,6 @@ def build_result(problem: Problem, stats: SearchStats) -> CheckResult:
         on_pass = problem.model.remark_on_pass(problem.scope, problem.options.properties)
     if is_sample:  # a gate passes such walks, but the other remarks describe an exhaustive search
         on_pass = tuple(r for r in on_pass if isinstance(r, Remark) and r.kind is RemarkKind.KNOWN_VIOLATION)
-    if verdict == "holds" and problem.assumes_symmetry:
-        on_pass = (*on_pass, Remark(RemarkKind.ASSUMPTION, f"the check assumes that {SYMMETRIC}", SYMMETRIC))
     properties = _build_property_results(problem, stats, vacuity_reasons, is_sample=is_sample)
     holding = {name for name, outcome in properties.items() if outcome.verdict == "holds"}
     exempt = {name: _describe_exemption(problem) for name in properties if name in holding & stats.bounded}
@@ -345,7 +339,7 @@ def _build_property_results(
             is_sampled=is_sampled,
         )
 
-    results = AliasedDict[PropertyResult](problem.model.glossary, {})
+    results = LabeledDict[PropertyResult](problem.model.glossary, {})
     explicit = {*problem.options.properties, problem.options.witness}
     for prop in problem.model.properties.values():
         if prop.name in problem.coverage_goals or prop.name in problem.selection.exemptions.keys() - explicit:

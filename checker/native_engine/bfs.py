@@ -104,7 +104,6 @@ class NativeSearch:
         self._progress_notes: tuple[str, ...] = ()
         self._checkpoint_notes = problem.checkpoints.notes
         # A checkpoint that could not be resumed and must not be overwritten.
-        self._stale_checkpoint: Path | None = None
 
     def _use_session(self, session: NativeSession) -> None:
         """Switch to a new session and reset the progress of the search."""
@@ -206,8 +205,7 @@ class NativeSearch:
                 self._resume(options.resume)
                 return
             except StaleCheckpointError as error:
-                self._stale_checkpoint = options.resume
-                self._checkpoint_notes.append(
+                self.problem.checkpoints.stale_notes.append(
                     SearchNote(NoteKind.CHECKPOINT_STALE, path=str(options.resume), detail=str(error))
                 )
         elif self._autosave_path and self._autosave_path.is_file():
@@ -509,14 +507,9 @@ class NativeSearch:
         """Save the search to ``path`` and schedule the next checkpoint. A stale file there is renamed first."""
         start_time = time.monotonic()
         self._settle()
-        if (
-            self._stale_checkpoint
-            and self._stale_checkpoint.exists()
-            and self._stale_checkpoint.resolve() == path.resolve()
-        ):
+        if self.problem.checkpoints.holds_stale_search(path):
             backup = rename_to_backup(path)
-            self._checkpoint_notes.append(SearchNote(NoteKind.CHECKPOINT_RENAMED, str(backup)))
-            self._stale_checkpoint = None
+            self.problem.checkpoints.stale_notes.append(SearchNote(NoteKind.CHECKPOINT_RENAMED, str(backup)))
         save_search(self.session, path, {"levels": self.level_sizes, "hits": self.hits})
         self._last_checkpoint_time = time.monotonic()
         self._checkpoint_interval = max(

@@ -9,6 +9,7 @@ import re
 import shutil
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -16,10 +17,12 @@ import pytest
 import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from tests.compatibility.command_surface import run_json
-from zabcheck.checker import CheckpointError, Limits, Options, check
-from zabcheck.checker.dsl.scope import list_former_values
+from zabcheck.checker import Limits, Options, check
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.checker.stepping.explorer import Explorer
+from zabcheck.cli.main import main
+from zabcheck.former_names import translate_property
 from zabcheck.model_loader import load_model
 
 pytestmark = needs_core
@@ -27,15 +30,20 @@ pytestmark = needs_core
 TWO_SERVERS = {"servers": 2}
 CHECKPOINTS = Path(__file__).parent / "checkpoints"
 NETWORK = Path(__file__).parent / "user_files/network_model.py"
-RELEASE = Path(__file__).parent / "data/53db6445"
-SEARCHES = json.loads((RELEASE / "checkpoints/index.json").read_bytes())
-LATER_SEARCHES = {
-    f"{release}-{name}": (RELEASE.with_name(release), name, search)
-    for release in ("892652c8", "50ce8322", "61f551c8", "05ed105f", "82507799")
-    for name, search in json.loads(
-        (RELEASE.with_name(release) / "checkpoints/index.json").read_bytes()
-    ).items()
+DATA = Path(__file__).parent / "data"
+RELEASE_0_7 = "82507799"
+SEARCHES = {
+    f"{release}-{name}": (DATA / release, name, search)
+    for release in ("53db6445", "892652c8", "50ce8322", "61f551c8", "05ed105f", RELEASE_0_7)
+    for name, search in json.loads((DATA / release / "checkpoints/index.json").read_bytes()).items()
 }
+# Before 0.7.0, the guarantees of Zab's models covered only the latest epoch. The election part has no guarantee.
+STALE = [
+    case
+    for case, (release, name, _) in SEARCHES.items()
+    if release.name != RELEASE_0_7 and name.startswith(("zab", "zookeeper", "failover", "fle", "compose"))
+    if name != "compose-election"
+]
 
 
 def unpack(name, folder, source=CHECKPOINTS):
@@ -44,13 +52,26 @@ def unpack(name, folder, source=CHECKPOINTS):
     return path
 
 
-def resume(release, name, search):
-    """Resume a checkpoint, check that it keeps its states, and return the final values of the keys in the index."""
+def prepare(case):
+    """Put a stored checkpoint and the user's files into the working directory, and return its entry in the index."""
+    release, name, search = SEARCHES[case]
     if name.startswith(("recipe", "kazoo")) and sys.version_info[:2] != (3, 11):
         pytest.skip("these states contain bytecode offsets of Python 3.11")
     for source in release.glob("*.py"):
         shutil.copy(source, ".")
     unpack(name, Path(), release / "checkpoints")
+    return search
+
+
+def select_facts(result):
+    return {key: result[key] for key in ("verdict", "scope", "states_by_depth", "properties")}
+
+
+@pytest.mark.slow
+@pytest.mark.long_cases("53db6445-kazoo")
+@pytest.mark.parametrize("case", [case for case in SEARCHES if case not in STALE])
+def test_a_search_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
+    search = prepare(case)
     command = f"check {search['query']} --no-cache --workers 1 --resume search"
     stored, expected = search["stored_states_by_depth"], search["uninterrupted"]
 
@@ -61,44 +82,57 @@ def resume(release, name, search):
     _, result = run_json(f"{command} {search['limit']}")
     assert f"resumed search at {sum(stored):,} states" in result["notes"]
     assert result["distinct_states"] > sum(stored)
-    result["properties"] = {name: result["properties"][name] for name in expected["properties"]}
-    return {key: result[key] for key in expected}
+    # The index also lists each renamed property under its former name.
+    names = {translate_property(name, result["properties"]): name for name in expected["properties"]}
+    expected = expected | {"properties": {new: expected["properties"][old] for new, old in names.items()}}
+    result["properties"] = {name: result["properties"][name] for name in names}
+    assert {key: result[key] for key in expected} == expected
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases("kazoo")
-@pytest.mark.parametrize("name", SEARCHES)
-def test_a_search_of_53db6445_keeps_its_states_and_ends_like_an_uninterrupted_one(name):
-    expected = SEARCHES[name]["uninterrupted"]
-    # A correction in 0.3.0: no bound decides these properties in a vote-by-vote election.
-    model = SEARCHES[name]["query"].split()[0]
-    undecided = {"failover": "RecoversEventually", "fle": "ElectionEndsEventually"}.get(model)
-    corrected = expected["properties"] | ({undecided: "not checked"} if undecided else {})
-    assert resume(RELEASE, name, SEARCHES[name]) == expected | {"properties": corrected}
+@pytest.mark.parametrize("case", STALE)
+def test_a_search_under_a_former_property_is_kept_and_repeated(case):
+    search = prepare(case)
+    original, limit = Path("search").read_bytes(), "--max-depth 4" if search["limit"] else ""
+    command = f"check {search['query']} --workers 1 {limit}"
+    _, result = run_json(f"{command} --resume search")
+    assert result["notes"][0].startswith("the checkpoint search cannot be resumed (")
+    assert Path("search").read_bytes() == original
+    _, fresh = run_json(command)
+    if SEARCHES[case][0].name == "53db6445" and "failover" in command:  # its searches have no reductions
+        result["states_by_depth"] = fresh["states_by_depth"]
+    assert select_facts(result) == select_facts(fresh)
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases("892652c8-failover-default", "892652c8-fle-default", "892652c8-compose")
-@pytest.mark.parametrize("case", LATER_SEARCHES)
-def test_a_search_of_a_later_release_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
-    release, name, search = LATER_SEARCHES[case]
-    assert resume(release, name, search) == search["uninterrupted"]
+@pytest.mark.parametrize(
+    "name",
+    ["zookeeper-abstract", "zookeeper", "failover", "fle", "compose", "compose-election", "user-model"],
+)
+def test_a_checkpoint_of_0_7_supplies_its_bounds(name):
+    search = prepare(f"{RELEASE_0_7}-{name}")
+    model, is_composed = search["query"].split()[0], "--compose" in search["query"]
+    _, result = run_json(f"check {model} {'--compose' if is_composed else ''} --resume search")
+    assert f"resumed search at {sum(search['stored_states_by_depth']):,} states" in result["notes"]
+    assert result["states_by_depth"] == search["uninterrupted"]["states_by_depth"]
+
+
+@pytest.mark.slow
+def test_a_later_search_of_the_same_check_keeps_a_stale_checkpoint(monkeypatch):
+    """The election part finds the file stale and ends without saving. Then a limit stops the Zab part."""
+    monkeypatch.setattr(load_model("fle-voter"), "version", 99)
+    search, original = prepare(f"{RELEASE_0_7}-compose-election"), Path("search").read_bytes()
+    status, result = run_json(f"check {search['query']} --resume search --checkpoint search --max-depth 12")
+    assert (status, [part["verdict"] for part in result["composition"]]) == (3, ["holds", "incomplete"])
+    assert sum("cannot be resumed" in note for note in result["notes"]) == 1
+    assert Path("search.old").read_bytes() == original != Path("search").read_bytes()
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model", "scope", "options"),
     [
-        ("a4ecc25-zab", "zab", TWO_SERVERS, {}),
-        ("a4ecc25-zab-symmetry", "zab", TWO_SERVERS, {"symmetry": True, "liveness": False}),
-        (
-            "0.2.0-zab-symmetry",
-            "zab",
-            {"servers": 4, "timeouts": 0, "epochs": 1},
-            {"symmetry": True, "liveness": False},
-        ),
         ("a4ecc25-user-model", TWO_PHASE_COMMIT, {}, {"store": "exact"}),
-        ("0.2.0-zab", "zab", TWO_SERVERS, {}),
         ("50ce8322-network", NETWORK, {}, {}),
         ("50ce8322-network-symmetry", NETWORK, {}, {"symmetry": True}),
     ],
@@ -107,10 +141,7 @@ def test_a_checkpoint_resumes_with_its_progress(tmp_path, name, model, scope, op
     path, model = unpack(name, tmp_path), load_model(model)
     migrated = native(model, scope, resume=path, checkpoint=path, limits=Limits(depth=1), **options)
     assert (migrated.symmetric_states or migrated.distinct_states) > 100
-    former = list_former_values(model.scope)
-    resumed, fresh = native(model, scope, resume=path, **options), native(model, scope | former, **options)
-    remarks = tuple(remark for remark in resumed.remarks if "in its original model" not in remark)
-    assert facts(resumed) | {"remarks": remarks} == facts(fresh)
+    assert facts(native(model, scope, resume=path, **options)) == facts(native(model, scope, **options))
 
 
 def test_choices_that_50ce8322_stored_select_the_same_members():
@@ -122,36 +153,72 @@ def test_choices_that_50ce8322_stored_select_the_same_members():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "variant"),
-    [("a4ecc25-zab-p2", None), ("0.2.0-zab-p2", None), ("a4ecc25-zab-variant", "follower-keeps-its-tail")],
+    ("name", "model", "scope", "stored_scope", "options", "variant"),
+    [
+        ("a4ecc25-zab", "zab", TWO_SERVERS, {}, {}, None),
+        ("a4ecc25-zab-symmetry", "zab", TWO_SERVERS, {}, {"symmetry": True, "liveness": False}, None),
+        ("a4ecc25-zab-p2", "zab", {}, {}, {"properties": ("P2",)}, None),
+        ("a4ecc25-zab-variant", "zab", {}, {}, {"properties": ("P2",)}, "follower-keeps-its-tail"),
+        ("0.2.0-zab", "zab", {}, TWO_SERVERS, {}, None),
+        (
+            "0.2.0-zab-p2",
+            "zab",
+            {},
+            {"transactions": 1, "epochs": 2, "timeouts": 1, "restarts": 0},
+            {"properties": ("P2",)},
+            None,
+        ),
+        (
+            "0.2.0-zab-symmetry",
+            "zab",
+            {},
+            {"servers": 4, "timeouts": 0, "epochs": 1},
+            {"symmetry": True, "liveness": False},
+            None,
+        ),
+        (
+            "61f551c8-zab-order",
+            "zab",
+            {},
+            {"servers": 2, "transactions": 1, "epochs": 2, "timeouts": 1, "restarts": 0},
+            {"properties": ("TotalOrder", "P1s")},
+            None,
+        ),
+        (
+            "61f551c8-failover-agreement",
+            "failover",
+            {},
+            {"servers": 2, "election": "coarse"},
+            {"properties": ("Agreement", "P1s")},
+            None,
+        ),
+    ],
 )
-def test_a_checkpoint_resumes_although_its_arguments_now_widen_the_bounds(tmp_path, name, variant):
-    path, limits = unpack(name, tmp_path), Limits(depth=12)
-    resumed = native(load_model("zab"), {}, resume=path, properties=("P2",), variant=variant, limits=limits)
-    original_bounds = {"timeouts": 1, "transactions": 1, "epochs": 2, "restarts": 0, "revision": 1}
-    fresh = native(load_model("zab"), original_bounds, properties=("P2",), variant=variant, limits=limits)
-    assert resumed.notes[0].startswith("resumed")
-    assert (resumed.scope, resumed.states_by_depth) == (fresh.scope, fresh.states_by_depth)
-    assert "may be vacuous" in resumed.remarks[-1]
+def test_a_search_is_repeated_within_its_stored_bounds(
+    tmp_path, name, model, scope, stored_scope, options, variant
+):
+    path, options = unpack(name, tmp_path), Options(limits=Limits(depth=6), **options)
+    result = check(load_model(model), scope, replace(options, resume=path), variant=variant)
+    fresh = check(load_model(model), scope | stored_scope, options, variant=variant)
+    assert result.search_notes[0].kind is NoteKind.CHECKPOINT_STALE
+    assert (result.scope, result.states_by_depth) == (fresh.scope, fresh.states_by_depth)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("scope", "options"),
+    ("case", "arguments"),
     [
-        ({"servers": 3}, {}),
-        ({"servers": 2, "timeouts": 2}, {}),
-        ({"servers": 2, "transactions": 2}, {}),
-        (TWO_SERVERS, {"variant": "half-is-a-quorum"}),
-        (TWO_SERVERS, {"properties": ("P2",)}),
-        (TWO_SERVERS, {"symmetry": True}),
-        (TWO_SERVERS, {"store": "exact"}),
+        (f"{RELEASE_0_7}-zab", "zab --servers 3 --store exact"),
+        (f"{RELEASE_0_7}-zab", "zab --store exact --property P2"),
+        (f"{RELEASE_0_7}-zookeeper", "zookeeper --release 3.9.6"),
+        ("05ed105f-zab", "zab --store exact --variant half-is-a-quorum"),
+        ("05ed105f-zab", "zookeeper --store exact"),
     ],
-    ids=str,
 )
-def test_format_5_is_refused_for_another_query(tmp_path, scope, options):
-    with pytest.raises(CheckpointError, match="belongs to another query"):
-        native(load_model("zab"), scope, resume=unpack("a4ecc25-zab", tmp_path), **options)
+def test_a_checkpoint_is_refused_for_another_query(case, arguments, capsys):
+    prepare(case)
+    assert main(["check", *arguments.split(), "--resume", "search"]) == 2
+    assert "belongs to another query" in capsys.readouterr().err
 
 
 @pytest.mark.slow
@@ -201,20 +268,18 @@ def test_checkpoints_survive_moved_modules(tmp_path):
     imports = re.compile(f"({'|'.join(moved)}) import".encode())
     for source in package.rglob("*.py"):
         source.write_bytes(imports.sub(rb"\1_moved import", source.read_bytes()))
-    for name in ("a4ecc25-zab", "0.2.0-zab"):
-        command = [sys.executable, "-m", "zabcheck", "check", "zab", "--servers", "2", "--json", "-"]
-        environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
-        result = json.loads(
-            subprocess.check_output([*command, "--resume", unpack(name, tmp_path)], env=environment)
-        )
-        assert result["notes"][0].startswith("resumed")
-        assert result["distinct_states"] == 677
+    path = unpack("zab", tmp_path, DATA / RELEASE_0_7 / "checkpoints")
+    command = [sys.executable, "-m", "zabcheck", "check", "zab", "--store", "exact", "--json", "-"]
+    environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
+    result = json.loads(subprocess.check_output([*command, "--resume", path], env=environment))
+    assert result["notes"][0].startswith("resumed")
+    assert result["distinct_states"] == 677
 
 
-def test_an_old_name_in_a_checkpoint_imports_nothing(monkeypatch):
+def test_an_unknown_name_in_a_checkpoint_imports_nothing(monkeypatch):
     looked_up = []
     unpickler = ValueUnpickler(io.BytesIO(), load_model("zab"))
-    monkeypatch.setattr("zabcheck.model.zab.messages.__getattr__", looked_up.append)
+    monkeypatch.setattr("zabcheck.model.zab.messages.__getattr__", looked_up.append, raising=False)
     with pytest.raises(pickle.UnpicklingError):
         unpickler.find_class("zabcheck.model.zab.messages", "Former")
     assert looked_up == []

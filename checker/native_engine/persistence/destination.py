@@ -3,21 +3,17 @@
 from __future__ import annotations
 
 import errno
-import json
 import os
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.atomic_write import create_temporary_file, remove_orphans
-from zabcheck.checker.errors import SHAPE_ERRORS, CheckpointError
-from zabcheck.checker.native_engine.persistence.cache import CHECKSUM_BYTES
+from zabcheck.checker.errors import CheckpointError
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 # The suffix ``.STAMP.rankN`` of an MPI rank's file. A temporary file's name can hold only a prefix of it.
 RANK_SUFFIX_PATTERN = r"\.[0-9a-f]{0,8}(?:\.[rank]{0,4}\d*)?"
-MAX_HEADER_BYTES = 1 << 20
 
 
 def require_writable(path: Path) -> None:
@@ -30,16 +26,6 @@ def require_writable(path: Path) -> None:
         os.close(descriptor)
     except OSError as error:
         raise CheckpointError(f"cannot write the checkpoint {path}: {error.strerror}") from error
-
-
-def read_stored_query(path: Path) -> dict[str, str]:
-    """Return the query in a checkpoint's header, or an empty dict. Loading the file validates it later."""
-    with suppress(OSError, *SHAPE_ERRORS), path.open("rb") as file:
-        file.readline(64)
-        file.read(CHECKSUM_BYTES)
-        query = json.loads(file.readline(MAX_HEADER_BYTES))["query"]
-        return {name: str(value) for name, value in dict(query).items()}
-    return {}
 
 
 def remove_partial_checkpoints(*paths: Path | None) -> None:

@@ -26,6 +26,11 @@ UNPICKLING_ERRORS = (pickle.UnpicklingError, struct.error, *SHAPE_ERRORS)
 CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer, Erased)
 
 
+@dataclasses.dataclass
+class _Features:
+    """Stands in for a cached attribute that the scopes of ZooKeeper had up to release 0.7.0. Nothing reads it."""
+
+
 class ValueUnpickler(PickleReader):
     """An unpickler that instantiates only the value classes of one model, and imports nothing."""
 
@@ -44,10 +49,12 @@ class ValueUnpickler(PickleReader):
         """Resolve a class of the model, even if its module has moved within zabcheck."""
         if (module, name) == ("builtins", "getattr"):
             return _get_enum_member
+        if (module, name) == ("zabcheck.model.zookeeper.catalog.revisions", "Features"):
+            return _Features
         if module in self._modules:
             cls: Any = sys.modules[module]
             for part in name.split("."):
-                cls = vars(cls).get(part)  # `getattr` on a module may import an old name
+                cls = vars(cls).get(part)  # `getattr` on a module may run its code
                 if not isinstance(cls, type):
                     break
             if _is_value_class(cls, module):

@@ -31,15 +31,20 @@ from zabcheck.checker.errors import (
     SHAPE_ERRORS,
     CheckpointError,
     ContractError,
-    OtherQueryError,
     StaleCheckpointError,
     TableMismatchError,
 )
+from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
+from zabcheck.checker.native_engine.persistence.header import (
+    HEADERLESS_MODEL_VERSION,
+    SCOPE_PREFIX,
+    describe_model_change,
+)
 from zabcheck.checker.native_engine.persistence.journal_validation import get_layout, validate_records
-from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
 from zabcheck.checker.native_engine.session import NativeSession
+from zabcheck.former_names import translate_variants
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -48,8 +53,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.native_engine.persistence.tables import Journal
 
-# The version of every model in the release that wrote format 5.
-HEADERLESS_MODEL_VERSION = 1
 # The largest symmetry group under which releases up to 0.2.0 tested every step.
 MAX_FORMERLY_TESTED_GROUP = 24
 
@@ -59,6 +62,7 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
     problem, distributed, stamp = session.problem, session.distributed, secrets.token_hex(4)
     header = {
         "model_version": problem.model.version,
+        "bounds": read_options(problem.requested_scope),
         "query": _describe_query(problem),
         "properties": _describe_properties(problem),
         "initial_states": _hash_initial_states(problem),
@@ -72,7 +76,7 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
         "instances": problem.selection.list_labels(),
         "value_hash": _hash_values(session, journal),
         "stamp": stamp,
-        "assumes_symmetry": problem.assumes_symmetry,
+        "assumes_symmetry": False,
         "ranks": distributed.ranks if distributed else 1,
     }
     if distributed:
@@ -104,32 +108,42 @@ def _load_checkpoint(problem: Problem, checkpoint: Checkpoint) -> tuple[NativeSe
         progress = checkpoint.read_progress(problem.model)
         return _restore_core(problem, checkpoint, progress), progress
     except TableMismatchError as error:
-        # Format 5 does not name its query. A shipped model of the same version can differ only by its options.
-        if not checkpoint.header and hash_shipped_code(problem.model, problem.scope):
-            raise _make_query_error(checkpoint.path, str(error)) from error
-        raise
+        if checkpoint.header:
+            raise
+        raise StaleCheckpointError(f"{error}, and format 5 does not record its options") from error
     except SHAPE_ERRORS as error:
         raise checkpoint.make_corruption_error() from error
 
 
 def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
     """Raise unless the checkpoint has the same query, model version, properties and initial states."""
-    header, model, query = checkpoint.header, problem.model, _describe_query(problem)
-    former = {
-        f"scope option {name}": render(value) for name, value in list_former_values(model.scope).items()
-    }
-    for name, stored in (former | header["query"] if "query" in header else {}).items():
-        if query.get(name, stored) != stored:
-            raise _make_query_error(checkpoint.path, f"{name} was {stored} and is now {query[name]}")
-    version = header.get("model_version", HEADERLESS_MODEL_VERSION)
-    if version != model.version:
-        raise StaleCheckpointError(
-            f"model '{model.name}' has changed from version {version} to {model.version}"
-        )
+    header, model = checkpoint.header, problem.model
+    change = describe_model_change(header, model)
+    differences = _compare_queries(problem, header["query"]) if header else {}
+    for name, difference in differences.items():
+        # The same arguments can select other bounds and goals in a changed model, but never other variants.
+        if not change or name in ("model", "--variant"):
+            raise _make_query_error(checkpoint.path, difference)
+    if differences:
+        raise StaleCheckpointError(f"{change}, and {next(iter(differences.values()))}")
+    if header.get("model_version", HEADERLESS_MODEL_VERSION) != model.version:
+        raise StaleCheckpointError(change)
     if header and _omit_liveness(header["properties"]) != _omit_liveness(_describe_properties(problem)):
         raise StaleCheckpointError("the model's properties have changed")
     if header and header["initial_states"] != _hash_initial_states(problem):
         raise StaleCheckpointError("the model's initial states have changed")
+
+
+def _compare_queries(problem: Problem, stored: dict[str, str]) -> dict[str, str]:
+    """Describe each of the user's choices that differs from the ``stored`` one."""
+    model, query = problem.model, _describe_query(problem)
+    former = {SCOPE_PREFIX + name: render(value) for name, value in list_former_values(model.scope).items()}
+    variants = ", ".join(translate_variants(stored["--variant"].split(", "), model.variants))
+    return {
+        name: f"{name} was {value} and is now {query[name]}"
+        for name, value in (former | stored | {"--variant": variants}).items()
+        if query.get(name, value) != value
+    }
 
 
 def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> NativeSession:
@@ -148,6 +162,8 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         session = NativeSession(problem, layout)
     except (IndexError, ValueError) as error:
         raise TableMismatchError("the state has different fields") from error
+    if progress.get("assumes_symmetry", len(session.mappings) > MAX_FORMERLY_TESTED_GROUP):
+        raise StaleCheckpointError("an earlier release tested only some permutations of its ids for symmetry")
     distributed, builder = session.distributed, session.builder
     validate_records(journal, builder)
     if progress["ranks"] != (distributed.ranks if distributed else 1):
@@ -178,8 +194,6 @@ def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, 
         raise checkpoint.make_corruption_error()
     if not checkpoint.header:
         _check_headerless_search(session, path, progress["levels"][0])
-    is_large_group = len(session.mappings) > MAX_FORMERLY_TESTED_GROUP
-    problem.assumes_symmetry = bool(progress.get("assumes_symmetry", is_large_group))
     return session
 
 
@@ -226,7 +240,7 @@ def _describe_query(problem: Problem) -> dict[str, str]:
         "model": problem.model.name,
         "--variant": ", ".join(problem.variants) or "none",
         **{
-            f"scope option {name}": render(value)
+            SCOPE_PREFIX + name: render(value)
             for name, value in bounds.items()
             if not explain_invalid_value(value)
         },
@@ -267,8 +281,8 @@ def _hash_values(session: NativeSession, journal: Journal) -> int:
     return session.builder.hash_values(sum(record[0] == "value" for record in journal))
 
 
-def _make_query_error(path: Path, difference: str) -> OtherQueryError:
-    return OtherQueryError(
+def _make_query_error(path: Path, difference: str) -> CheckpointError:
+    return CheckpointError(
         f"the checkpoint {path} belongs to another query ({difference})",
         hint="repeat the original options, or omit --resume to start over",
     )

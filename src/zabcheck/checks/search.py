@@ -11,7 +11,7 @@ from zabcheck.checker.dsl.model import LIVENESS_KINDS, Model, PropertyKind, Vari
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.exploration.query import Query, build_query
 from zabcheck.checker.result import CheckResult, Remark, RemarkKind, append_remarks
-from zabcheck.checker.run import adopt_former_values, run_query
+from zabcheck.checker.run import build_resumed_query, run_query
 from zabcheck.checks.root_cause import add_root_causes
 
 if TYPE_CHECKING:
@@ -43,15 +43,19 @@ def prepare_query(
     build: Callable[..., Query] = _build_with_quorums,
 ) -> Query:
     """Return the query that ``build`` makes of the arguments of `zabcheck.check`, ready to run."""
-    with model.use_own_modules():
-        query = adopt_former_values(build(model, scope, options, variant))
+
+    def build_with(bounds: object) -> Query:
+        query = build(model, bounds, options, variant)
         # Run the variants' code now, while the caller's limits apply. No limit applies between the phases of a check.
         _ = query.subject
-    if query.options.compose:
+        if not query.options.compose:
+            return query
         from zabcheck.checks.composition import prepare_composition  # noqa: PLC0415 - imports the model
 
         return prepare_composition(query)
-    return query
+
+    with model.use_own_modules():
+        return build_resumed_query(build_with, scope)
 
 
 def run_and_explain(

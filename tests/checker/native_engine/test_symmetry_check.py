@@ -10,7 +10,8 @@ import pytest
 
 from tests.checker.agreement import native, needs_core
 from tests.checker.orbit_oracle import compute_orbits, list_levels
-from zabcheck.checker import Cell, Id, Limits, Model, SetOf, UsageError, option, require
+from zabcheck.checker import Cell, Id, Limits, Model, Options, SetOf, UsageError, check, option, require
+from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checker.native_engine.persistence import resume
 
 if TYPE_CHECKING:
@@ -144,9 +145,11 @@ def test_a_resumed_search_checks_the_states_that_it_adds(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("ids", "is_earlier", "count"), [(5, True, 1), (4, True, 0), (5, False, 0)])
-def test_a_pass_states_that_an_earlier_checkpoint_was_not_fully_tested(
-    tmp_path, monkeypatch, ids, is_earlier, count
+@pytest.mark.parametrize(
+    ("ids", "is_earlier", "is_stale"), [(5, True, True), (4, True, False), (5, False, False)]
+)
+def test_a_checkpoint_whose_symmetry_was_not_fully_tested_starts_over(
+    tmp_path, monkeypatch, ids, is_earlier, is_stale
 ):
     model, scope, path, write = make_shop(), Scope(ids=ids), tmp_path / "search", resume.write_checkpoint
     model.invariant(name="P")(lambda s: s.queue.view(len) <= 3)
@@ -159,10 +162,9 @@ def test_a_pass_states_that_an_earlier_checkpoint_was_not_fully_tested(
         if is_earlier:
             patch.setattr(resume, "write_checkpoint", write_as_earlier_release)
         native(model, scope, symmetry=True, checkpoint=path, limits=Limits(depth=2))
-    native(model, scope, symmetry=True, checkpoint=path, resume=path, limits=Limits(depth=3))
-    result = native(model, scope, symmetry=True, resume=path)
-    assert result.verdict == "holds"
-    assert ["only some permutations" in text for text in result.assumptions] == [True] * count
+    result = check(model, scope, Options(symmetry=True, resume=path))
+    expected = NoteKind.CHECKPOINT_STALE if is_stale else NoteKind.CHECKPOINT_RESUMED
+    assert (result.verdict, result.search_notes[0].kind, result.assumptions) == ("holds", expected, ())
 
 
 @dataclass
