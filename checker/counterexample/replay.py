@@ -15,6 +15,7 @@ from zabcheck.checker.counterexample.builder import (
     build_counterexample,
     diff_states,
     list_chosen,
+    render_state,
 )
 from zabcheck.checker.counterexample.prerequisites import PrerequisiteTracker
 from zabcheck.checker.counterexample.recovery import Continuation, search_continuations
@@ -28,7 +29,7 @@ from zabcheck.checker.result import REFINEMENT_PROPERTY, ReplayResult
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
@@ -44,6 +45,7 @@ class ReplayedRun:
     path: tuple[PathStep, ...]
     states: tuple[State, ...]  # the initial state, then the state after each step
     result: ReplayResult
+    is_blocked: bool = False  # whether the model could not take one of the steps
     is_unconfirmed: bool = False  # see `confirm_violation`
 
 
@@ -64,7 +66,8 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace, *, by_effect: boo
     evaluator = Evaluator(model, scope, build_selection(model, scope, (stored.property,)))
     path, states, difference, reason = replay_steps(evaluator, stored, by_effect=by_effect)
     prop, trace = model.properties[model.property_name(stored.property)], None
-    if not reason:
+    is_blocked = bool(reason)
+    if not is_blocked:
         trace, reason = _check_violation(evaluator, prop, stored, path, states)
     result = ReplayResult(
         model.name,
@@ -78,7 +81,7 @@ def replay_trace(model: Model[Any], scope: Any, stored: Trace, *, by_effect: boo
         model.glossary.entries.get(prop.name, NO_ENTRY).fault,
         is_witness=prop.kind is PropertyKind.GOAL,
     )
-    return ReplayedRun(evaluator, tuple(path), tuple(states), result)
+    return ReplayedRun(evaluator, tuple(path), tuple(states), result, is_blocked)
 
 
 def confirm_violation(run: ReplayedRun) -> ReplayedRun:
@@ -116,8 +119,8 @@ def explain_missing_violation(
     return reason
 
 
-def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None:
-    """Raise `UsageError` unless the model defines every step of ``trace``, which was read from ``source``."""
+def describe_unknown_step(evaluator: Evaluator, trace: Trace) -> str:
+    """Describe the first step of ``trace`` that the model does not define; return ``""`` if there is none."""
     domains: dict[str, list[dict[str, str]]] = {name: [] for name in evaluator.model.transitions}
     for instance in evaluator.selection.transitions:
         domains[instance.name].append(evaluator.render_arguments(instance))
@@ -131,11 +134,10 @@ def require_known_steps(evaluator: Evaluator, trace: Trace, source: str) -> None
             problem = f"declares {name}({', '.join(domain[0])}), not {name}({', '.join(step.arguments)})"
         else:
             problem = f"has no step {_format_call(step)} within these bounds"
-        rerun = "if the model has changed, rerun the command that wrote this file"
-        raise UsageError(
-            f"{source}: step {number}: model '{evaluator.model.name}' {problem}",
-            hint=f"{suggestion} {rerun}".lstrip(),
+        return f"step {number}: model '{evaluator.model.name}' {problem}" + (
+            f"; {suggestion}" if suggestion else ""
         )
+    return ""
 
 
 def build_violation_context(
@@ -158,11 +160,14 @@ def replay_steps(
 ) -> tuple[list[PathStep], list[State], str, str]:
     """Replay the steps of ``stored``; return the path, its states, the first difference, and why it stopped early."""
     root_index = find_initial_index(evaluator, stored.initial)
+    root = (
+        find_closest_root(evaluator, stored.initial) if root_index is None else evaluator.initial[root_index]
+    )
+    # A field that the model has gained since is no difference from what the trace recorded.
+    added = dict(render_state(evaluator, root)).keys() - dict(stored.initial).keys()
     difference = "the initial state differs" if root_index is None else ""
     path: list[PathStep] = []
-    states = [
-        _find_closest_root(evaluator, stored.initial) if root_index is None else evaluator.initial[root_index]
-    ]
+    states = [root]
     prerequisites = PrerequisiteTracker(evaluator)
     for number, step in enumerate(stored.steps, 1):
         is_own = by_effect and evaluator.model.transitions[step.transition].is_own
@@ -178,7 +183,7 @@ def replay_steps(
         if isinstance(match, str):
             return path, states, difference, f"step {number}, {_format_call(step)}, {match}"
         path_step, after = match
-        if not difference and not _has_effect(evaluator, states[-1], after, step):
+        if not difference and not _has_effect(evaluator, states[-1], after, step, added):
             difference = f"step {number}, {_format_call(step)}, has a different effect"
         path.append(path_step)
         states.append(after)
@@ -186,17 +191,19 @@ def replay_steps(
 
 
 def find_initial_index(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> int | None:
-    """Return the index of the initial state that renders as ``fields``, or ``None``."""
+    """Return the index of the initial state that renders as ``fields``, or ``None``. It may have more fields."""
     labels = [field.label for field in evaluator.schema.fields[:-1]]
     # Older files have the second form.
     for render_root in (evaluator.render_fields, lambda root: map(evaluator.render_value, root)):
         for index, root in enumerate(evaluator.initial):
-            if tuple(zip(labels, render_root(root), strict=False)) == fields:
+            if set(zip(labels, render_root(root), strict=False)).issuperset(fields) and (
+                fields or not labels
+            ):
                 return index
     return None
 
 
-def _find_closest_root(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> State:
+def find_closest_root(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> State:
     """Return the first initial state that matches the most ``fields``. Scopes can differ in optional fields."""
     labels, wanted = [field.label for field in evaluator.schema.fields[:-1]], set(fields)
     return max(
@@ -252,9 +259,11 @@ def _match_effect(evaluator: Evaluator, state: State, step: Step) -> tuple[PathS
     return max(matches, key=lambda match: match[0].choices == step.choices, default=None)
 
 
-def _has_effect(evaluator: Evaluator, before: State, after: State, step: Step) -> bool:
+def _has_effect(
+    evaluator: Evaluator, before: State, after: State, step: Step, skipped: Collection[str] = ()
+) -> bool:
     """Return whether a stored step has these changes. Older files have ``repr`` for values that look the same."""
-    changes = diff_states(evaluator, before, after)
+    changes = [change for change in diff_states(evaluator, before, after) if change.field not in skipped]
     # A trace also shows the ignored fields, which states lack.
     compared = [change for change in step.changes if change.field not in evaluator.schema.ignored.values()]
     return len(changes) == len(compared) and all(

@@ -77,7 +77,12 @@ def summarize_replay(
             ),
         )
     else:
-        summary = Summary(verdict, f"{subject} was not searched: {replay.reason}")
+        summary = Summary(
+            verdict,
+            f"{subject} cannot take the stored trace: {replay.reason}",
+            details=(Field("Next", "to check today's model, repeat the command that wrote this file"),),
+            print_body=lambda console: _print_recorded(console, replay, is_brief=True),
+        )
     if on_servers and not on_servers.agrees:
         summary = replace(
             summary,
@@ -92,6 +97,9 @@ def _list_caveats(
     replay: ReplayResult, on_servers: ServerReplayResult | None, outcome: Outcome | None
 ) -> Iterator[Field]:
     """Describe how the replay differs from the stored trace, and its outcome on real servers."""
+    if recorded := replay.recorded:
+        claim = f"{'reached' if replay.is_witness else 'violated'} {replay.labels[replay.property]}"
+        yield Field("Recorded", f"the stored trace {claim} in {format_count(len(recorded.steps), 'step')}")
     if replay.search and not replay.reason:
         yield Field("Note", "the search was repeated because too many states follow the stored trace")
     elif replay.search:
@@ -160,6 +168,7 @@ def print_replay(
     summary = summarize_replay(replay, subject, on_servers, outcome)
     print_verdict(console, summary)
     print_fields(console, (*summary.details, *summary.caveats))
+    _print_recorded(console, replay, is_brief=False)
     if trace := replay.trace:
         kind = "witness" if _shows_witness(replay) else "counterexample"
         title = f"New {kind}" if replay.search else kind.capitalize()
@@ -179,6 +188,21 @@ def print_replay(
         _print_client_results(console, on_servers)
     if outcome is not None:
         _print_validation(console, outcome, data_directory)
+
+
+def _print_recorded(console: Console, replay: ReplayResult, *, is_brief: bool) -> None:
+    """Print the trace as it was stored, if the replay does not reproduce it."""
+    if (trace := replay.recorded) is None:
+        return
+    title = f"Recorded {'witness' if replay.is_witness else 'counterexample'}"
+    conclusion, label = "is reached" if replay.is_witness else "is false", replay.labels[replay.property]
+    if is_brief:
+        ending = format_conclusion(trace, "", conclusion, label)
+        print_trace_summary(console, replace(trace, followed=None), ending, title)
+    else:
+        print_heading(console, title, format_count(len(trace.steps), "step"))
+        print_trace_steps(console, trace, with_changes=True)
+        print_conclusion(console, trace, "", conclusion, label)
 
 
 def _format_progress(replayed: int, total: int) -> str:
@@ -256,6 +280,7 @@ def serialize_replay(
         "parted": replay.first_difference,
         "counterexample": None if _shows_witness(replay) else serialize_trace(replay.trace),
         "witness": serialize_trace(replay.trace) if _shows_witness(replay) else None,
+        "recorded": serialize_trace(replay.recorded),
         "search": None if replay.search is None else serialize_check_result(replay.search),
         "servers": None
         if on_servers is None

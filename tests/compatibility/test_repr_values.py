@@ -1,7 +1,6 @@
 """Files in which earlier releases wrote look-alike values as Python reprs still open."""
 
 import json
-import runpy
 import tarfile
 from pathlib import Path
 
@@ -53,13 +52,13 @@ def test_exported_trace_shows_the_same_violation(name, suffix):
 
 
 @pytest.mark.parametrize("name", RESULTS, indirect=True)
-def test_generated_test_finds_the_violation(name, check):
-    [test] = [value for key, value in runpy.run_path(f"test_{name}.py").items() if key.startswith("test_")]
+def test_generated_test_finds_the_violation(pytester, name):
+    result = pytester.runpytest_inprocess(f"test_{name}.py", "-p", "no:cacheprovider")
     if name == "user":  # its test expects the defect to be fixed
-        with pytest.raises((AssertionError, pytest.fail.Exception), match="NotDone"):
-            test(lambda path: check(str(Path(path).resolve())))
+        result.assert_outcomes(failed=1)
+        result.stdout.fnmatch_lines(["*expected NotDone to hold*"])
     else:
-        test(check)
+        result.assert_outcomes(passed=1)
 
 
 @pytest.mark.parametrize("name", ["53db6445/failover"], indirect=True)

@@ -3,7 +3,6 @@
 import gzip
 import json
 import re
-import runpy
 import shutil
 import subprocess
 import sys
@@ -52,7 +51,7 @@ def test_recording_shows_the_lost_write(release, path, events):
 
 def read_event(line):
     """Return the fields of a stored line, without the versions, which describe the writer and not the event."""
-    fields = json.loads(line)
+    fields = json.loads(line.replace(b'"release":"mended"', b'"release":"fixed"'))
     return {key: fields[key] for key in fields.keys() - {"format_version", "zabcheck_version"}}
 
 
@@ -88,11 +87,9 @@ def test_counterexample_replays_to_its_last_step(release):
 
 
 @pytest.mark.slow
-def test_generated_test_passes(release, check):
-    module = runpy.run_path("generated.py")
-    [test] = [value for name, value in module.items() if name.startswith("test_")]
-    assert len(module["STEPS"]) == 26
-    test(check)
+def test_generated_test_passes(release, pytester):
+    pytester.makepyfile(test_generated=(DATA / release / "generated.py").read_text(encoding="utf-8"))
+    pytester.runpytest_inprocess("-p", "no:cacheprovider").assert_outcomes(passed=1)
 
 
 @pytest.mark.slow
@@ -130,10 +127,16 @@ def test_export_with_the_former_send_order_is_inconclusive_until_it_is_corrected
 
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["a4ecc25"], indirect=True)
-def test_result_with_the_former_send_order_gets_its_verdict_from_a_search(release):
+def test_result_with_the_former_send_order_shows_its_trace_and_is_inconclusive(release):
     Path("early-diff.json").write_bytes(gzip.decompress(Path("early-diff.json.gz").read_bytes()))
+    stored = json.loads(Path("early-diff.json").read_bytes())["counterexample"]
     status, result = run_json("replay early-diff.json")
-    assert (status, result["property"], result["search"]["verdict"]) == (1, "AckConsistent", "violated")
+    assert (status, result["verdict"], result["taken"], result["search"]) == (3, "incomplete", 18, None)
+    assert result["reason"] == "step 19, learner_process_proposal(1, 3), is not enabled"
+    for key in ("property", "clause", "evidence", "initial", "steps"):
+        assert select_stored(result["recorded"][key], stored[key]) == stored[key]
+    for arguments in ("", "--verbose"):
+        assert stored["steps"][-1]["story"] in run(f"replay early-diff.json {arguments}")[1]
 
 
 @pytest.mark.slow
@@ -179,7 +182,7 @@ def test_gate_file_lists_its_checks(release):
     status, output = run("gate gate.toml --list")
     bounds = "--transactions 1 --epochs 2 --timeouts 1 --restarts 1"
     assert status == 0
-    assert output.replace("mended", "fixed").replace("zabcheck check ", "").splitlines() == [
+    assert output.replace("zabcheck check ", "").splitlines() == [
         f"zab --servers 2 {bounds}  # holds",
         f"zab --servers 3 {bounds}  # holds",
         "zookeeper --release fixed  # holds",
@@ -237,6 +240,8 @@ def validate_archive(path):
     with tarfile.open("collected.tar.gz") as archive:
         archive.extractall("unpacked")
     stored = read_facts(Path("collected.json").read_text(encoding="utf-8").replace("collected.tar.gz", path))
+    for former_name in stored.pop("property_aliases"):
+        del stored["properties"][former_name], stored["property_details"][former_name]
     status, output = run(f"validate {path} --json -")
     current = read_facts(output)
     return status, current, stored

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +18,6 @@ from zabcheck.option_parsing import parse_search_options
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterator
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.query import Query
@@ -27,18 +25,6 @@ if TYPE_CHECKING:
     from zabcheck.cli.arguments import CommandParser
     from zabcheck.reports.result_reader import StoredResult
     from zabcheck.traces.ingest.redaction import Redactor
-
-
-@contextmanager
-def require_kazoo() -> Iterator[None]:
-    """Turn a failed import of kazoo or its dependencies in the block into a `UsageError` with install advice."""
-    try:
-        yield
-    except ModuleNotFoundError as error:
-        raise UsageError(
-            f"this command needs the package '{error.name}' to run ZooKeeper clients",
-            hint="run `pip install kazoo greenlet`",
-        ) from error
 
 
 def add_query_options(parser: CommandParser, default_model: str = "") -> None:

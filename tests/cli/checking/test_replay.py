@@ -147,8 +147,8 @@ WITHOUT_EXPANSION = {
 def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path):
     reason, hint = WITHOUT_EXPANSION[variant]
     path = tmp_path / "trace.json"
-    # Only some shortest traces lack an expansion, and a released revision always gives the same one.
-    assert zabcheck("check", "zookeeper", "--variant", variant, "--revision", 5, "--json", path).status == 1
+    # Only some shortest traces lack an expansion, and one version of the model always gives the same one.
+    assert zabcheck("check", "zookeeper", "--variant", variant, "--json", path).status == 1
     outcome = zabcheck("replay", path, "--jars", tmp_path / "missing")
     assert (outcome.status, outcome.out) == (2, "")
     assert outcome.err.splitlines() == [

@@ -18,7 +18,6 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checks.search import prepare_query
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr, redraw_status_line
-from zabcheck.cli.options import require_kazoo
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
 from zabcheck.cli.signals import InterruptHandler
 from zabcheck.implementation.errors import ServerError
@@ -83,8 +82,8 @@ def build_parser() -> CommandParser:
 def run(arguments: Sequence[str]) -> int:
     """Generate random runs of the model, replay them on Apache ZooKeeper, and return the exit status."""
     args = build_parser().parse(arguments)
-    with require_kazoo():
-        from zabcheck.conformance.apache.random_source import RandomRunSource
+    from zabcheck.conformance.apache.random_source import RandomRunSource
+
     release = args.release or detect_release(find_jars(args))
     modeled = make_evaluator({"release": release}, lambda: None).scope.release  # resolves an alias
     source = RandomRunSource(args.steps, _choose_reconfigurations(args, modeled))
@@ -142,9 +141,8 @@ def run_campaign(
         source: what draws the runs. Without it they are stored runs, which are all replayed and never shrunk.
         stopped_early: see `ConformanceResult`; ``generate_runs`` fills it.
     """
-    with require_kazoo():
-        from zabcheck.conformance.apache.campaign import ConformanceCampaign
-        from zabcheck.conformance.apache.cds_archive import ensure_archive
+    from zabcheck.conformance.apache.campaign import ConformanceCampaign
+    from zabcheck.conformance.apache.cds_archive import ensure_archive
 
     writer, is_replay = ReportWriter(args), source is None
     campaign = ConformanceCampaign(

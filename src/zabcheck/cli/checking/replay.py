@@ -13,9 +13,9 @@ from zabcheck.api import classify_check, validate
 from zabcheck.checker.counterexample.replay import (
     build_violation_context,
     confirm_violation,
+    describe_unknown_step,
     replay_steps,
     replay_trace,
-    require_known_steps,
 )
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.errors import UsageError
@@ -35,7 +35,6 @@ from zabcheck.cli.options import (
     load_result_model,
     print_remarks,
     read_result_query,
-    require_kazoo,
 )
 from zabcheck.cli.output import open_empty_folder
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
@@ -58,7 +57,8 @@ if TYPE_CHECKING:
 
 DESCRIPTION = """\
 Replay the counterexample or witness in a JSON report of `zabcheck check` or `zabcheck simulate`.
-If the trace no longer applies to the current model, repeat the stored search and report its result.
+If the trace no longer shows its violation, as after a fix to the model, repeat the stored search.
+The result is inconclusive if the model does not define a step, or if an upgrade has disabled one.
 
 A trace of the model zookeeper, failover or fle also runs on in-process reference servers, or on Apache
 ZooKeeper with --on apache. The servers are compared with the model after every step, and their
@@ -67,8 +67,8 @@ recording is validated. A counterexample of a recipe runs with kazoo clients on 
 EPILOG = """\
 Exit codes: 0 a complete search found no violation, or a witness reached its goal,
             1 a property is violated,
-            2 usage or input error, such as a step that the model does not define,
-            3 inconclusive (a limit, a simulation, or servers that diverge from the model)"""
+            2 usage or input error,
+            3 inconclusive (a limit, a simulation, a step that the model cannot take, or servers that diverge)"""
 
 GENERATED_START = (
     "the trace starts from generated data directories, which may be unreachable, "
@@ -104,13 +104,14 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     stored = read_result(Path(args.file))
     if stored.differences:
-        return _replay_divergences(stored.differences, args)
+        return _replay_divergences(stored.translate(shipped("zookeeper")).differences, args)
     writer = ReportWriter(args)
+    model = load_result_model(args.file, stored.model, args.of, builtin=stored.builtin)
+    stored = stored.translate(model)
     stored_trace = stored.counterexample or stored.witness
     assert stored_trace is not None  # noqa: S101 - `read_result` rejects a file without a trace
     recorded = stored_trace.to_trace()
     parse_watch_expressions(recorded, args.watch)  # reject a mistyped expression before a long search
-    model = load_result_model(args.file, stored.model, args.of, builtin=stored.builtin)
     recipe = model if isinstance(model, Coordination) else None
     is_zookeeper = model.base.name == "zookeeper" and model.base is shipped("zookeeper")
     if model.name == DISKS and model is shipped(DISKS):
@@ -127,7 +128,7 @@ def run(arguments: Sequence[str]) -> int:
                 hint=f"omit --{option}, which is only for {supported_by}",
             )
     query = classify_check(model).phases.restore(model, read_result_query(model, stored))
-    require_known_steps(Stepper(model, query.varied_scope).evaluator, recorded, args.file)
+    unknown_step = describe_unknown_step(Stepper(model, query.varied_scope).evaluator, recorded)
     if args.release is not None:
         query = prepare_query(model, stored.scope | {"release": args.release})
         print_remarks(query, args)
@@ -137,10 +138,12 @@ def run(arguments: Sequence[str]) -> int:
     can_run_in_process = (
         is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(query.varied_scope, args)
     )
-    replayed = _replay_or_search(query, stored, recorded, args)
+    replayed = _replay_or_search(query, stored, recorded, unknown_step, args)
     server_result: ServerReplayResult | None = None
     outcome: Outcome | None = None
-    if recipe and replayed.result.trace and not replayed.result.is_witness:
+    if replayed.result.trace is None and replayed.result.search is None:
+        pass  # servers cannot confirm a trace that the model has refused
+    elif recipe and replayed.result.trace and not replayed.result.is_witness:
         server_result, outcome = _replay_with_kazoo(recipe, replayed, args)
     elif is_zookeeper and (args.on or args.jars):
         server_result, outcome = _replay_on_apache(replayed, args)
@@ -172,7 +175,7 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _replay_or_search(
-    query: Query, stored: StoredResult, recorded: Trace, args: argparse.Namespace
+    query: Query, stored: StoredResult, recorded: Trace, unknown_step: str, args: argparse.Namespace
 ) -> ReplayedRun:
     """Replay ``recorded``, and run the stored query again unless the trace still shows its violation.
 
@@ -181,7 +184,13 @@ def _replay_or_search(
     model, scope = query.model, query.varied_scope
     replayed = restart_on_dict_order(lambda: confirm_violation(replay_trace(model, scope, recorded)))
     result = replace(replayed.result, labels=query.labels)
+    if result.trace is None:
+        result = replace(result, reason=unknown_step or result.reason, recorded=recorded)
     replayed = replace(replayed, result=result)
+    # A search shows whether the user's change is a fix. After an upgrade, it would answer for another model.
+    is_outdated = replayed.is_blocked and args.release is None and stored.predates(model)
+    if result.trace is None and (unknown_step or is_outdated):
+        return replayed
     if result.trace is not None and result.is_witness:
         return replayed
     if result.trace is not None and not replayed.is_unconfirmed:
@@ -214,11 +223,6 @@ def _replay_divergences(divergences: Sequence[StoredDivergence], args: argparse.
         raise UsageError("--data does not apply to a report of `zabcheck conform`", hint="omit --data")
     from zabcheck.cli.checking.conform import make_evaluator, run_campaign
     from zabcheck.conformance.apache.random_runs import ModelRun
-
-    for divergence in divergences:
-        require_known_steps(
-            make_evaluator(divergence.scope, lambda: None), divergence.trace.to_trace(), args.file
-        )
 
     stopped_early: list[str] = []
 
@@ -257,12 +261,12 @@ def _replay_with_kazoo(
     model: Coordination, replayed: ReplayedRun, args: argparse.Namespace
 ) -> tuple[ServerReplayResult, Outcome | None]:
     """Replay a recipe's counterexample with kazoo clients on a local ensemble, and validate the recording."""
-    with require_kazoo():
-        from zabcheck.conformance.recipes.replay import (
-            count_required_servers,
-            explain_unsupported,
-            replay_recipe,
-        )
+    from zabcheck.conformance.recipes.replay import (
+        count_required_servers,
+        explain_unsupported,
+        replay_recipe,
+    )
+
     if reason := explain_unsupported(model, replayed):
         return ServerReplayResult(0, reason), None
     with _open_data_dir(args) as folder:
@@ -277,8 +281,8 @@ def _replay_with_kazoo(
 
 def _replay_on_apache(replayed: ReplayedRun, args: argparse.Namespace) -> tuple[ServerReplayResult, Outcome]:
     """Replay a trace on Apache ZooKeeper under the debugger, and validate the recording."""
-    with require_kazoo():
-        from zabcheck.conformance.apache.replay import replay_counterexample
+    from zabcheck.conformance.apache.replay import replay_counterexample
+
     jars = Path(args.jars) if args.jars else find_installed_jar_dir()
     with _open_data_dir(args) as folder:
         result = replay_counterexample(

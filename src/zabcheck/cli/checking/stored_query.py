@@ -64,10 +64,8 @@ def _restore_simulation(stored: StoredResult) -> Simulation | None:
 
 def _restore_options(model: Model[Any], stored: StoredResult, violated: str, defaults: Options) -> Options:
     """Infer the properties and search options of the query that produced ``stored``."""
-    listed = {violated, *map(model.property_name, stored.properties)}
-    skipped = {
-        model.property_name(name) for name, status in stored.properties.items() if status == "not checked"
-    }
+    listed = {violated, *stored.properties}
+    skipped = {name for name, status in stored.properties.items() if status == "not checked"}
     checked = [p for p in model.properties.values() if p.name == violated or p.name in listed - skipped]
     # Up to release 0.5.0, a result does not record whether its goals were required, so they are left out.
     names = tuple(p.name for p in checked if p.kind is not PropertyKind.GOAL)
@@ -75,7 +73,7 @@ def _restore_options(model: Model[Any], stored: StoredResult, violated: str, def
     by_default = {p.name for p in model.properties.values() if p.opt_in is not True}
     checks_all = listed == by_default or not listed < model.properties.keys()
     if stored.selected is not None and listed <= model.properties.keys():
-        selected = tuple(map(model.property_name, stored.selected))
+        selected = stored.selected
         checks_all = not selected and listed <= by_default
         # The standard suite adds opt-in properties to the default ones.
         others = (
