@@ -170,8 +170,6 @@ def test_a_version_is_installed_from_the_actions_repository(
         "install",
         "--only-binary=z3-solver",
         f"git+https://git.example/OWNER/zabcheck@{ref}",
-        "kazoo",
-        "greenlet",
     ]
 
 

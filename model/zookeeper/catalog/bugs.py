@@ -5,7 +5,7 @@ docs/development/changes.md has the steps to add a bug.
 
 from __future__ import annotations
 
-from zabcheck.model.zookeeper.catalog.defects import DATA_HARMS, Bug, Defect, Harm, HarmlessMutant
+from zabcheck.model.zookeeper.catalog.defects import Bug, Defect, Harm, HarmlessMutant
 from zabcheck.model.zookeeper.catalog.mutants import MUTANTS
 from zabcheck.model.zookeeper.catalog.protocol_bugs import PROTOCOL_BUGS
 from zabcheck.model.zookeeper.catalog.reconfig_bugs import RECONFIG_BUGS
@@ -13,7 +13,6 @@ from zabcheck.model.zookeeper.catalog.unmodeled_bugs import UNMODELED
 
 __all__ = [
     "BUGS",
-    "DATA_HARMS",
     "HARMS",
     "MUTANTS",
     "UNMODELED",
