@@ -171,12 +171,13 @@ def test_full_disk_leaves_no_stale_or_partial_report(zabcheck, tmp_path: Path, m
 
 
 @pytest.mark.slow
-def test_file_size_limit_leaves_no_partial_report(start, model_file, tmp_path: Path, golden) -> None:
-    model = model_file(
-        "import resource, sys\n"
-        "sys.dont_write_bytecode = True  # the limit would truncate it\n"
-        f"resource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))\n{COUNTER}"
-    )
+def test_file_size_limit_leaves_no_partial_report(
+    start, model_file, tmp_path: Path, golden, monkeypatch
+) -> None:
+    monkeypatch.setenv(
+        "PYTHONDONTWRITEBYTECODE", "1"
+    )  # the limit would truncate the bytecode that later tests load
+    model = model_file(f"import resource\nresource.setrlimit(resource.RLIMIT_FSIZE, (100, 100))\n{COUNTER}")
     process = start("check", model, "--json", tmp_path / "result.json", "--no-cache", "--quiet")
     _, err = process.communicate(timeout=60)
     assert process.returncode == 2
