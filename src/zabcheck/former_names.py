@@ -17,6 +17,8 @@ REVISION = "revision"
 _LAST_ZAB_REVISION, _LAST_ZOOKEEPER_REVISION = 3, 6
 
 _RELEASES = {"mended": "fixed"}
+# Up to release 0.5.0, a checkpoint of these releases names their predecessors, which have the same model.
+PREDECESSORS = {"3.8.7": "3.8.6", "3.9.6": "3.9.5"}
 # This variant also allowed a write to fail, before the option `write_failures` existed.
 _FAILING_WRITES = "log-writes-fail=yes"
 _VARIANTS = {_FAILING_WRITES: "stops-when-log-fails=no"}

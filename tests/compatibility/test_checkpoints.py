@@ -107,7 +107,7 @@ def test_a_search_under_a_former_property_is_kept_and_repeated(case):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
-    ["zookeeper-abstract", "zookeeper", "failover", "fle", "compose", "compose-election", "user-model"],
+    ["zookeeper-abstract", "zookeeper", "failover", "fle", "compose", "user-model"],
 )
 def test_a_checkpoint_of_0_7_supplies_its_bounds(name):
     search = prepare(f"{RELEASE_0_7}-{name}")
@@ -213,6 +213,11 @@ def test_a_search_is_repeated_within_its_stored_bounds(
         (f"{RELEASE_0_7}-zookeeper", "zookeeper --release 3.9.6"),
         ("05ed105f-zab", "zab --store exact --variant half-is-a-quorum"),
         ("05ed105f-zab", "zookeeper --store exact"),
+        ("05ed105f-zab", "zab --servers 1 --store exact"),
+        ("05ed105f-zab", "zab --store exact --property Agreement"),
+        ("05ed105f-failover", "failover --observers 1"),
+        ("05ed105f-failover-liveness", "failover"),
+        (f"{RELEASE_0_7}-compose-election", "failover --compose"),
     ],
 )
 def test_a_checkpoint_is_refused_for_another_query(case, arguments, capsys):

@@ -36,15 +36,11 @@ from zabcheck.checker.errors import (
 )
 from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.native_engine.persistence.checkpoint import Checkpoint, write_checkpoint
-from zabcheck.checker.native_engine.persistence.header import (
-    HEADERLESS_MODEL_VERSION,
-    SCOPE_PREFIX,
-    describe_model_change,
-)
+from zabcheck.checker.native_engine.persistence.header import SCOPE_PREFIX
 from zabcheck.checker.native_engine.persistence.journal_validation import get_layout, validate_records
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
 from zabcheck.checker.native_engine.session import NativeSession
-from zabcheck.former_names import translate_variants
+from zabcheck.former_names import PREDECESSORS, translate_variants
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -53,6 +49,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem
     from zabcheck.checker.native_engine.persistence.tables import Journal
 
+# The version of every model in the release that wrote format 5.
+HEADERLESS_MODEL_VERSION = 1
 # The largest symmetry group under which releases up to 0.2.0 tested every step.
 MAX_FORMERLY_TESTED_GROUP = 24
 
@@ -118,32 +116,45 @@ def _load_checkpoint(problem: Problem, checkpoint: Checkpoint) -> tuple[NativeSe
 def _check_header(problem: Problem, checkpoint: Checkpoint) -> None:
     """Raise unless the checkpoint has the same query, model version, properties and initial states."""
     header, model = checkpoint.header, problem.model
-    change = describe_model_change(header, model)
-    differences = _compare_queries(problem, header["query"]) if header else {}
-    for name, difference in differences.items():
-        # The same arguments can select other bounds and goals in a changed model, but never other variants.
-        if not change or name in ("model", "--variant"):
-            raise _make_query_error(checkpoint.path, difference)
-    if differences:
-        raise StaleCheckpointError(f"{change}, and {next(iter(differences.values()))}")
-    if header.get("model_version", HEADERLESS_MODEL_VERSION) != model.version:
-        raise StaleCheckpointError(change)
+    if header and (difference := _find_other_choice(problem, header["query"])):
+        raise _make_query_error(checkpoint.path, difference)
+    version = header.get("model_version", HEADERLESS_MODEL_VERSION)
+    if version != model.version:
+        raise StaleCheckpointError(
+            f"model '{model.name}' has changed from version {version} to {model.version}"
+        )
     if header and _omit_liveness(header["properties"]) != _omit_liveness(_describe_properties(problem)):
         raise StaleCheckpointError("the model's properties have changed")
     if header and header["initial_states"] != _hash_initial_states(problem):
         raise StaleCheckpointError("the model's initial states have changed")
 
 
-def _compare_queries(problem: Problem, stored: dict[str, str]) -> dict[str, str]:
-    """Describe each of the user's choices that differs from the ``stored`` one."""
+def _find_other_choice(problem: Problem, stored: dict[str, str]) -> str:
+    """Describe the first of the user's choices that differs from the ``stored`` one; return ``""`` if none does."""
     model, query = problem.model, _describe_query(problem)
     former = {SCOPE_PREFIX + name: render(value) for name, value in list_former_values(model.scope).items()}
-    variants = ", ".join(translate_variants(stored["--variant"].split(", "), model.variants))
-    return {
-        name: f"{name} was {value} and is now {query[name]}"
-        for name, value in (former | stored | {"--variant": variants}).items()
-        if query.get(name, value) != value
-    }
+    stored = former | stored
+    stored["--variant"] = ", ".join(translate_variants(stored["--variant"].split(", "), model.variants))
+    if stored.get(release := f"{SCOPE_PREFIX}release", "") == PREDECESSORS.get(query.get(release, "")):
+        del stored[release]
+    # The model, and not the user, adds coverage goals and sets the fields behind a variant. Later tests compare those.
+    if {*stored["--property"].split(", "), *problem.coverage_goals} == {*query["--property"].split(", ")}:
+        del stored["--property"]
+    for name in _list_variant_fields(problem):
+        stored.pop(SCOPE_PREFIX + name, None)
+    differing = (name for name, value in stored.items() if query.get(name, value) != value)
+    return next((f"{name} was {stored[name]} and is now {query[name]}" for name in differing), "")
+
+
+def _list_variant_fields(problem: Problem) -> list[str]:
+    """List the fields of the scope, other than its options, that the variants have changed."""
+    scope, requested = problem.scope, problem.requested_scope
+    names = {field.name for field in dataclasses.fields(scope)} - read_options(scope).keys()
+    return [
+        name
+        for name in names
+        if hasattr(requested, name) and getattr(requested, name) != getattr(scope, name)
+    ]
 
 
 def _restore_core(problem: Problem, checkpoint: Checkpoint, progress: dict[str, Any]) -> NativeSession:
