@@ -59,11 +59,10 @@ def test_only_the_readers_of_stored_files_know_former_names():
     }
     assert importers == {
         "checker/exploration/stored_query.py",
-        "checker/native_engine/persistence/header.py",
         "checker/native_engine/persistence/resume.py",
+        "cli/checking/stored_result.py",
         "gate/command.py",
         "gate/former_arguments.py",
-        "reports/result_reader.py",
         "testing/generated_tests.py",
         "traces/jsonl.py",
         "traces/step_matching/model_version.py",

@@ -49,7 +49,7 @@ TESTS = {
     "under_assert": ("zabcheck", "assert zabcheck(TPC, variant='hasty')", "failed"),
     "no_parentheses": ("zabcheck", "assert zabcheck(TPC, variant='hasty').holds", "failed"),
     "no_assertion": ("zabcheck", "zabcheck(TPC, variant='hasty')", "failed"),
-    "alias": ("check", "check(TPC)", "failed"),
+    "removed_fixture": ("check", "check(TPC).holds()", "error"),
     "second_not_run": ("zabcheck", "zabcheck(TPC).holds(); zabcheck(TPC, variant='hasty')", "failed"),
     "read_and_not_run": ("zabcheck", "c = zabcheck(TPC); assert c.model and c.holds", "failed"),
     "schedule_not_run": ("zabcheck", "assert zabcheck(TPC).along('prepare(rm1)').keeps", "failed"),

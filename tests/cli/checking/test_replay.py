@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import json
 from dataclasses import replace
 from pathlib import Path
@@ -126,7 +127,7 @@ WITHOUT_EXPANSION = {
     ),
     "zxid-without-epoch": (
         (
-            "with `--storage fine`, after step 13, log_thread_write(2), the history on the disk of server 2 is "
+            "with `--storage fine`, after step 15, leader_lose_quorum(2), the history on the disk of server 2 is "
             "⟨1.1=-1⟩, but the trace has ⟨1.1=-1, 0.1=1⟩"
         ),
         "repeat the check with `--storage fine`",
@@ -147,8 +148,10 @@ WITHOUT_EXPANSION = {
 def test_rejects_trace_without_an_expansion_before_it_needs_jars(variant, zabcheck, tmp_path):
     reason, hint = WITHOUT_EXPANSION[variant]
     path = tmp_path / "trace.json"
-    # Only some shortest traces lack an expansion, and one version of the model always gives the same one.
-    assert zabcheck("check", "zookeeper", "--variant", variant, "--json", path).status == 1
+    # Only some shortest traces lack an expansion, so these are stored: the parts of results that a replay reads.
+    path.write_bytes(
+        gzip.decompress(Path(__file__).with_name("results").joinpath(f"{variant}.json.gz").read_bytes())
+    )
     outcome = zabcheck("replay", path, "--jars", tmp_path / "missing")
     assert (outcome.status, outcome.out) == (2, "")
     assert outcome.err.splitlines() == [

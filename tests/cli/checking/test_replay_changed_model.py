@@ -113,9 +113,13 @@ def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, 
     ids=["transition", "parameter name", "missing argument", "argument value"],
 )
 @pytest.mark.parametrize("edits", [{}, BLOCK], ids=["enabled", "after a blocked step"])
-def test_an_unknown_step_is_an_input_error(zabcheck, record, golden_error, edits, step):
+def test_an_unknown_step_is_inconclusive(zabcheck, record, golden, edits, step):
     stored, model = record(edits)
     document = json.loads(stored.read_bytes())
     document["counterexample"]["steps"][1] |= step
     stored.write_text(json.dumps(document), encoding="utf-8")
-    golden_error(zabcheck("replay", stored, "--model", model))
+    outcome = zabcheck("replay", stored, "--model", model, "--json", "-")
+    result = json.loads(outcome.out)
+    assert (outcome.status, result["search"]) == (3, None)
+    assert result["recorded"]["steps"][1].items() >= step.items()
+    golden(result["reason"])

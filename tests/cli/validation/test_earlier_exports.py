@@ -146,8 +146,9 @@ def test_a_walk_with_the_earlier_send_order_conforms(zabcheck):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("version", "status"), [(2, 1), (3, 3)])
-def test_an_export_of_0_2_0_has_the_version_of_that_release(zabcheck, monkeypatch, version, status):
+@pytest.mark.parametrize(("version", "change"), [(2, "since revision 1"), (3, "of version 2")])
+def test_an_export_of_0_2_0_has_the_version_of_that_release(zabcheck, monkeypatch, version, change):
     monkeypatch.setattr("zabcheck.model.zookeeper.model.version", version)
     edit_lines(EXPORTS / "a4ecc25-counterexample.jsonl", lambda lines: lines[0].update(builtin=True))
-    assert validate(zabcheck, "edited.jsonl")[0] == status
+    status, _, text = validate(zabcheck, "edited.jsonl")
+    assert (status, change in text) == (3, True)

@@ -27,6 +27,7 @@ from zabcheck.checks.root_cause import locate_root_cause
 from zabcheck.checks.search import prepare_query
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
 from zabcheck.cli.checking.stored_query import run_stored_query
+from zabcheck.cli.checking.stored_result import predates_model, translate_result
 from zabcheck.cli.exit_status import STATUS_BY_VERDICT, print_stderr
 from zabcheck.cli.limits import with_limits
 from zabcheck.cli.options import (
@@ -104,10 +105,12 @@ def run(arguments: Sequence[str]) -> int:
     args = build_parser().parse(arguments)
     stored = read_result(Path(args.file))
     if stored.differences:
-        return _replay_divergences(stored.translate(shipped("zookeeper")).differences, args)
+        translate_result(stored, shipped("zookeeper"))
+        return _replay_divergences(stored.differences, args)
     writer = ReportWriter(args)
     model = load_result_model(args.file, stored.model, args.of, builtin=stored.builtin)
-    stored = stored.translate(model)
+    is_outdated = args.release is None and predates_model(stored, model)
+    translate_result(stored, model)
     stored_trace = stored.counterexample or stored.witness
     assert stored_trace is not None  # noqa: S101 - `read_result` rejects a file without a trace
     recorded = stored_trace.to_trace()
@@ -138,7 +141,7 @@ def run(arguments: Sequence[str]) -> int:
     can_run_in_process = (
         is_zookeeper and not (args.on or args.jars) and _can_replay_in_process(query.varied_scope, args)
     )
-    replayed = _replay_or_search(query, stored, recorded, unknown_step, args)
+    replayed = _replay_or_search(query, stored, recorded, args, unknown_step, is_outdated=is_outdated)
     server_result: ServerReplayResult | None = None
     outcome: Outcome | None = None
     if replayed.result.trace is None and replayed.result.search is None:
@@ -175,7 +178,13 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _replay_or_search(
-    query: Query, stored: StoredResult, recorded: Trace, unknown_step: str, args: argparse.Namespace
+    query: Query,
+    stored: StoredResult,
+    recorded: Trace,
+    args: argparse.Namespace,
+    unknown_step: str,
+    *,
+    is_outdated: bool,
 ) -> ReplayedRun:
     """Replay ``recorded``, and run the stored query again unless the trace still shows its violation.
 
@@ -188,8 +197,7 @@ def _replay_or_search(
         result = replace(result, reason=unknown_step or result.reason, recorded=recorded)
     replayed = replace(replayed, result=result)
     # A search shows whether the user's change is a fix. After an upgrade, it would answer for another model.
-    is_outdated = replayed.is_blocked and args.release is None and stored.predates(model)
-    if result.trace is None and (unknown_step or is_outdated):
+    if result.trace is None and (unknown_step or (is_outdated and replayed.is_blocked)):
         return replayed
     if result.trace is not None and result.is_witness:
         return replayed

@@ -1,0 +1,54 @@
+"""Relates a stored result, which an earlier release may have written, to today's model."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from zabcheck import __version__
+from zabcheck.checker.dsl.scope import read_choices
+from zabcheck.former_names import (
+    find_earlier_revision,
+    translate_property,
+    translate_query,
+    translate_variants,
+)
+from zabcheck.traces.step_matching.recorder import is_builtin
+
+if TYPE_CHECKING:
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.reports.result_reader import StoredResult
+
+
+def translate_result(stored: StoredResult, model: Model[Any]) -> None:
+    """Give ``stored`` today's names of the options, variants and properties of ``model``."""
+
+    def rename(name: str) -> str:
+        return translate_property(name, model.properties)
+
+    def translate_scope(scope: dict[str, Any], variants: tuple[str, ...] = ()) -> dict[str, Any]:
+        return translate_query(scope, variants, read_choices(model.scope), model.variants)[0]
+
+    stored.scope = translate_scope(stored.scope, stored.variants)
+    stored.original_scope = stored.original_scope and translate_scope(stored.original_scope, stored.variants)
+    stored.chosen = stored.chosen and translate_scope(stored.chosen)
+    stored.variants = translate_variants(stored.variants, model.variants)
+    for divergence in stored.differences:
+        divergence.scope = translate_scope(divergence.scope)
+    for trace in filter(None, (stored.counterexample, stored.witness)):
+        trace.property = rename(trace.property)
+    stored.properties = {
+        rename(name): verdict
+        for name, verdict in stored.properties.items()
+        if name not in stored.property_aliases
+    }
+    stored.property_details = {rename(name): details for name, details in stored.property_details.items()}
+    stored.selected = stored.selected and tuple(map(rename, stored.selected))
+
+
+def predates_model(stored: StoredResult, model: Model[Any]) -> bool:
+    """Return whether an upgrade of zabcheck, and not an edit, may have changed ``model`` since the result.
+
+    Call this before `translate_result`, which removes the revision.
+    """
+    is_other_release = stored.zabcheck_version != __version__ and is_builtin(model)
+    return is_other_release or bool(find_earlier_revision(stored.scope, read_choices(model.scope)))
