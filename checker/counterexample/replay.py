@@ -134,9 +134,8 @@ def describe_unknown_step(evaluator: Evaluator, trace: Trace) -> str:
             problem = f"declares {name}({', '.join(domain[0])}), not {name}({', '.join(step.arguments)})"
         else:
             problem = f"has no step {_format_call(step)} within these bounds"
-        return f"step {number}: model '{evaluator.model.name}' {problem}" + (
-            f"; {suggestion}" if suggestion else ""
-        )
+        description = f"step {number}: model '{evaluator.model.name}' {problem}"
+        return f"{description}; {suggestion}" if suggestion else description
     return ""
 
 
@@ -193,12 +192,12 @@ def replay_steps(
 def find_initial_index(evaluator: Evaluator, fields: tuple[tuple[str, str], ...]) -> int | None:
     """Return the index of the initial state that renders as ``fields``, or ``None``. It may have more fields."""
     labels = [field.label for field in evaluator.schema.fields[:-1]]
+    if labels and not fields:  # nothing would confirm the match
+        return None
     # Older files have the second form.
     for render_root in (evaluator.render_fields, lambda root: map(evaluator.render_value, root)):
         for index, root in enumerate(evaluator.initial):
-            if set(zip(labels, render_root(root), strict=False)).issuperset(fields) and (
-                fields or not labels
-            ):
+            if set(zip(labels, render_root(root), strict=False)).issuperset(fields):
                 return index
     return None
 

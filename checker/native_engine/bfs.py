@@ -103,7 +103,6 @@ class NativeSearch:
         self._autosave_path: Path | None = None
         self._progress_notes: tuple[str, ...] = ()
         self._checkpoint_notes = problem.checkpoints.notes
-        # A checkpoint that could not be resumed and must not be overwritten.
 
     def _use_session(self, session: NativeSession) -> None:
         """Switch to a new session and reset the progress of the search."""

@@ -118,6 +118,15 @@ def test_a_checkpoint_of_0_7_supplies_its_bounds(name):
 
 
 @pytest.mark.slow
+def test_a_checkpoint_does_not_impose_a_reduction_that_no_longer_applies(monkeypatch):
+    search = prepare(f"{RELEASE_0_7}-failover")
+    assert run_json(f"check {search['query']} --resume search")[1]["reductions"]
+    monkeypatch.setattr("zabcheck.model.zookeeper.presets.reductions.is_reducible", lambda scope: False)
+    status, result = run_json(f"check {search['query']} --resume search")
+    assert (status, result["reductions"]) == (0, [])
+
+
+@pytest.mark.slow
 def test_a_later_search_of_the_same_check_keeps_a_stale_checkpoint(monkeypatch):
     """The election part finds the file stale and ends without saving. Then a limit stops the Zab part."""
     monkeypatch.setattr(load_model("fle-voter"), "version", 99)

@@ -74,7 +74,7 @@ def save_search(session: NativeSession, path: Path, progress: dict[str, Any]) ->
         "instances": problem.selection.list_labels(),
         "value_hash": _hash_values(session, journal),
         "stamp": stamp,
-        "assumes_symmetry": False,
+        "assumes_symmetry": False,  # releases up to 0.2.0 omit it
         "ranks": distributed.ranks if distributed else 1,
     }
     if distributed:
