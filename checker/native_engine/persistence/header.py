@@ -1,4 +1,4 @@
-"""What the header of a checkpoint says about its query. Loading the file validates the header later."""
+"""Reads the query and the bounds in the header of a checkpoint. Loading the file validates the header later."""
 
 from __future__ import annotations
 
@@ -41,9 +41,14 @@ def read_model_name(path: Path) -> str | None:
 def find_other_bounds(header: dict[str, Any], query: Query) -> dict[str, Any]:
     """Return the checkpoint's values of the options that ``query`` leaves unset and would otherwise change."""
     stored, current = header["bounds"] or _infer_bounds(header, query), read_options(query.scope)
+    former = {
+        name: value
+        for name, value in list_former_values(query.model.scope).items()
+        if SCOPE_PREFIX + name not in header["query"]
+    }
     return {
         name: value
-        for name, value in (list_former_values(query.model.scope) | stored).items()
+        for name, value in (former | stored).items()
         if name in current and name not in query.given
         if type(value) is type(current[name]) and value != current[name]
     }

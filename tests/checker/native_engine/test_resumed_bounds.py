@@ -19,11 +19,11 @@ class State:
     count: int = 0
 
 
-def make_counter(steps, version=1):
+def make_counter(steps, version=1, former_capacity=None):
     @dataclass(frozen=True)
     class Scope:
         end: int = option(steps, "the last value")
-        capacity: int = option(4, "the largest value that fits")
+        capacity: int = option(4, "the largest value that fits", formerly=former_capacity)
 
     model = Model("counter", "Counts up.", Scope, version=version)
     model.initial(lambda scope: State(scope.end, scope.capacity))
@@ -41,6 +41,17 @@ def make_counter(steps, version=1):
 @pytest.fixture
 def path(tmp_path):
     return tmp_path / "search"
+
+
+@pytest.fixture
+def without_original_bounds(monkeypatch):
+    write = resume.write_checkpoint
+
+    def write_as_release_0_7(file, header, core, progress):
+        del header["bounds"]
+        write(file, header, core, progress)
+
+    monkeypatch.setattr(resume, "write_checkpoint", write_as_release_0_7)
 
 
 def save(path, model, scope, variant=()):
@@ -63,14 +74,9 @@ def test_a_bound_that_is_set_must_match(path, version):
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_a_variant_applies_once_to_a_checkpoint_without_the_original_bounds(path, monkeypatch, version):
-    write = resume.write_checkpoint
-
-    def write_as_release_0_7(file, header, core, progress):
-        del header["bounds"]
-        write(file, header, core, progress)
-
-    monkeypatch.setattr(resume, "write_checkpoint", write_as_release_0_7)
+def test_a_variant_applies_once_to_a_checkpoint_without_the_original_bounds(
+    path, without_original_bounds, version
+):
     save(path, make_counter(3), {"end": 9}, "roomy")
     result = check(make_counter(3, version), {}, Options(resume=path), variant="roomy")
     assert (result.verdict, result.scope) == ("violated", {"end": 9, "capacity": 8})
@@ -88,3 +94,9 @@ def test_the_election_part_supplies_the_bounds_of_the_whole_composition(path):
     assert [part.verdict for part in stopped.composition] == ["incomplete", "not checked"]
     result = zabcheck.check("failover", {}, Options(compose=True, resume=path))
     assert (result.verdict, result.scope.items() >= scope.items()) == ("violated", True)
+
+
+def test_a_former_value_applies_only_to_a_checkpoint_without_the_option(path, without_original_bounds):
+    save(path, make_counter(9, former_capacity=1), {}, "roomy")
+    result = check(make_counter(9, former_capacity=1), {}, Options(resume=path), variant="roomy")
+    assert (result.notes[0].startswith("resumed"), result.scope) == (True, {"end": 9, "capacity": 8})
