@@ -92,11 +92,11 @@ def _decode_event(line: bytes) -> Base:
         EVENT_LOG.require_supported(fields.get(EVENT_LOG.key))
         fields.pop(TOOL_KEY, None)
         event = _build_decoder().decode(_encoder.encode(fields))
+    if not isinstance(event, (Recording, Started)):
+        return event
     if isinstance(event, Recording):
         EVENT_LOG.require_supported(event.schema)
-    if isinstance(event, Recording | Started) and event.release:
-        return msgspec.structs.replace(event, release=translate_release(event.release))
-    return event
+    return msgspec.structs.replace(event, release=event.release and translate_release(event.release))
 
 
 def _add_versions(event: Base) -> object:

@@ -46,6 +46,10 @@ class Glossary:
     labels: PropertyLabels = field(default_factory=PropertyLabels, kw_only=True)
     """The labels of the main properties."""
 
+    def add_labels(self, names: Collection[str]) -> list[str]:
+        """Return ``names``, followed by the labels of those that have one."""
+        return [*names, *(label for name, label in self.labels.items() if name in names)]
+
     def present(self, name: str, known: Collection[str]) -> str:
         """Return the name, among ``known``, of the property with this name or label; else ``name``."""
         if name in known:

@@ -186,9 +186,8 @@ def _restrict_to_model(command: str, name: str) -> Schema:
 def _build_model_definitions(model: Model[Any]) -> dict[str, Schema]:
     """Return the schema definitions of one model: its scope options, property names and variant names."""
     common, all_options = collect_options("check"), collect_options("check", model)
-    labels = (label for name, label in model.glossary.labels.items() if name in model.properties)
     names = {
-        "property": [*model.properties, *labels],
+        "property": model.glossary.add_labels(model.properties),
         "variant": list(model.variants),
     }
     kinds = {"property": "property", "variant": "variant", "bug": "variant"}
