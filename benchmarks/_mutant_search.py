@@ -52,7 +52,11 @@ def search(limits: Iterable[tuple[int, int, float]], other_goals: Iterable[str])
                 CUT_OFF if is_cut_off and not undecided else UNDECIDED,
                 undecided or f"{name}: {result.reason}",
             )
-        if not undecided and (change := result.properties.get(CHANGE_GOAL)) and change.verdict == "unreached":
+        if (
+            not undecided
+            and (change := result.properties.get(CHANGE_GOAL)) is not None
+            and change.verdict == "unreached"
+        ):
             return NOT_EXERCISED, f"{name}: {CHANGE_GOAL}"
         goals.update(list_reached_goals(result))
     if undecided:

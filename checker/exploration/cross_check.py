@@ -242,7 +242,7 @@ class _Sampler:
     def _require_found(self, pair: StatePair, name: str, instance: Instance | None) -> None:
         """Reject the model if the search missed this violation or goal state, as unsound memoization would."""
         outcome = self._result.properties.get(name)
-        if outcome and outcome.verdict in ("holds", "unreached"):
+        if outcome is not None and outcome.verdict in ("holds", "unreached"):
             value = outcome.verdict == "unreached"
             self.comparison.reject(
                 pair,

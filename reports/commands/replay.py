@@ -43,7 +43,7 @@ def _decide_verdict(
     """Return the verdict for the text, the JSON and the exit code. Only a complete search gives ``holds``."""
     if on_servers and not on_servers.agrees:
         return "incomplete"
-    if replay.search:
+    if replay.search is not None:
         return replay.search.verdict
     if replay.trace:
         return "reached" if replay.is_witness else "violated"
@@ -56,7 +56,7 @@ def summarize_replay(
     """Summarize whether ``subject`` still has the violation, and whether the servers agree with the model."""
     verdict, trace = _decide_verdict(replay, on_servers), replay.trace
     label = replay.labels[replay.property]
-    if replay.search:
+    if replay.search is not None:
         summary = summarize_check(replay.search)
     elif trace and replay.is_witness:
         summary = Summary(
@@ -100,9 +100,9 @@ def _list_caveats(
     if recorded := replay.recorded:
         claim = f"{'reached' if replay.is_witness else 'violated'} {replay.labels[replay.property]}"
         yield Field("Recorded", f"the stored trace {claim} in {format_count(len(recorded.steps), 'step')}")
-    if replay.search and not replay.reason:
+    if replay.search is not None and not replay.reason:
         yield Field("Note", "the search was repeated because too many states follow the stored trace")
-    elif replay.search:
+    elif replay.search is not None:
         yield Field(
             "Note",
             f"the search was repeated because the stored trace no longer "
@@ -124,9 +124,9 @@ def _list_caveats(
                 "Warning",
                 "matching these steps does not show that the servers contain a fix; use `zabcheck bugs --jars DIR`",
             )
-    if outcome and _shows_witness(replay):
+    if outcome is not None and _shows_witness(replay):
         yield Field("Recording", f"validation result is '{outcome.verdict}'")
-    elif outcome and replay.trace:
+    elif outcome is not None and replay.trace:
         violated = list_violated_properties(outcome)
         yield Field("Recording", f"violates {join_with_and(violated)}" if violated else "shows no violation")
 
@@ -171,10 +171,14 @@ def print_replay(
     _print_recorded(console, replay, is_brief=False)
     if trace := replay.trace:
         kind = "witness" if _shows_witness(replay) else "counterexample"
-        title = f"New {kind}" if replay.search else kind.capitalize()
+        title = f"New {kind}" if replay.search is not None else kind.capitalize()
         print_heading(console, title, format_count(len(trace.steps), "step"))
         print_trace_steps(console, trace, with_changes=True)
-        sentence = replay.search.properties[trace.property].sentence if replay.search else replay.sentence
+        sentence = (
+            replay.search.properties[trace.property].sentence
+            if replay.search is not None
+            else replay.sentence
+        )
         print_conclusion(
             console,
             trace,

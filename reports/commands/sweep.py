@@ -42,7 +42,7 @@ class SweepRow:
     @property
     def verdict(self) -> str:
         """The verdict; ``incomplete`` for a scope that was not checked."""
-        return self.result.verdict if self.result else "incomplete"
+        return self.result.verdict if self.result is not None else "incomplete"
 
     @property
     def explanation(self) -> str:
@@ -66,12 +66,12 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     )
     missing = sum(row.result is None for row in rows)
     suffix = f" ({missing} not run)" if missing else ""
-    if vacuous := sum(bool(row.result and row.result.vacuous) for row in rows):
+    if vacuous := sum(bool(row.result is not None and row.result.vacuous) for row in rows):
         suffix += f" ({vacuous} vacuous)"
-    if any(row.result and row.result.composition for row in rows):
+    if any(row.result is not None and row.result.composition for row in rows):
         suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
-    results = [row.result for row in rows if row.result]
+    results = [row.result for row in rows if row.result is not None]
     # The text of a warning on copying can differ between scopes, so its location identifies it.
     locations = {str(each.copy_warning): each.copy_warning.where for each in results if each.copy_warning}
     found = (text for result in results for text in list_quiet_warnings(result))
@@ -105,7 +105,7 @@ def _print_table(console: Console, rows: Sequence[SweepRow]) -> None:
     for row in rows:
         statistics = (
             (format_count(row.result.distinct_states), format_duration(row.result.seconds))
-            if row.result
+            if row.result is not None
             else ("", "")
         )
         verdict = Text(row.verdict, style=VERDICT_STYLES[row.verdict])
@@ -132,7 +132,7 @@ def serialize_sweep(verdict: str, rows: Sequence[SweepRow]) -> dict[str, Any]:
                 "bounds": dict(row.bounds),
                 "verdict": row.verdict,
                 "why": row.explanation,
-                "result": json.serialize_check_result(row.result) if row.result else None,
+                "result": json.serialize_check_result(row.result) if row.result is not None else None,
             }
             for row in rows
         ],

@@ -35,7 +35,7 @@ def list_guarantee_fields(
     """Yield a line on each guarantee of a recording without violations. A brief one has only the necessary reasons."""
     results = {result.property.name: result for result in outcome.properties}
     for name, statement in STATEMENT_BY_GUARANTEE.items():
-        if result := results.get(name):
+        if (result := results.get(name)) is not None:
             label = f" ({outcome.labels[name]})" * (result.verdict == "holds")
             yield "Guarantee", f"{statement}{label}: {describe_guarantee(outcome, result, is_brief=is_brief)}"
     if discarded := outcome.discarded:

@@ -78,9 +78,9 @@ def replay_known_bugs(
             )
             if isinstance(result, StopReason):
                 return
-            if result and is_first:
+            if result is not None and is_first:
                 result, is_first = add_root_causes(query, result), False
-        if result:
+        if result is not None:
             yield bug, query, result
 
 

@@ -116,7 +116,7 @@ def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence
     summary = summarize_sweep(queries[0][0].model.name, rows)
     suites = [
         build_check_suite(result, query.title, args.model, format_command(args))
-        if result
+        if result is not None
         else build_interrupted_suite(query.title, args.model)
         for (query, args), result in zip(queries, results, strict=True)
     ]
@@ -149,7 +149,7 @@ def _run_queries(queries: Sequence[tuple[Query, argparse.Namespace]]) -> list[Ch
     try:
         for query, args in queries:
             results.append(search(args, query))
-            if results[-1] and results[-1].stop_reason == INTERRUPTED:
+            if results[-1] is not None and results[-1].stop_reason == INTERRUPTED:
                 break
     except KeyboardInterrupt:
         pass
