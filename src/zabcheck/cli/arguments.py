@@ -12,7 +12,6 @@ import shlex
 import textwrap
 from copy import copy
 from itertools import pairwise
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.api import CheckKind, classify_check
@@ -23,7 +22,8 @@ from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.cli.exit_status import CommandExit
 from zabcheck.cli.limits import run_phase
 from zabcheck.cli.output import open_stdout
-from zabcheck.model_loader import list_hidden_files, load_model, resolve_dotted_name
+from zabcheck.model_loader import load_model, resolve_dotted_name
+from zabcheck.model_names import BuiltInName
 from zabcheck.option_parsing import REPORTING_OPTIONS
 
 if TYPE_CHECKING:
@@ -262,12 +262,12 @@ class CommandParser(argparse.ArgumentParser):
             self.parse(arguments)  # prints the help, or raises a more specific error
             self.error("the following arguments are required: MODEL")
         self._help_hint = f"see `{self.prog} {shlex.quote(word)} --help`"
+        if any(argument.partition("=")[0] == "--resume" for argument in arguments):
+            word = BuiltInName(word)  # a checkpoint of any other model is refused
         # A scope option may validate its value with the model's code.
-        model, args = run_phase(
+        return run_phase(
             "loading the model", lambda: (loaded := load_model(word), self.parse_for_model(loaded, arguments))
         )
-        args.model_warnings = list_hidden_files(word, Path())
-        return model, args
 
     def parse_for_model(self, model: Model[Any], arguments: Sequence[str]) -> argparse.Namespace:
         """Parse ``arguments`` with the scope options of an already loaded model."""

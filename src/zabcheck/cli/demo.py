@@ -15,6 +15,7 @@ from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.listings import list_names, show_tables
 from zabcheck.cli.output import open_stdout
 from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_json_option, add_verbose_option
+from zabcheck.model_names import BuiltInName
 from zabcheck.reports.tty.console import create_console, print_wrapped
 from zabcheck.reports.tty.summary import print_next_commands
 
@@ -226,7 +227,7 @@ def _run_command_demo(demo: CommandDemo, args: argparse.Namespace) -> int:
     from zabcheck.cli.checking import check
     from zabcheck.cli.validation import validate
 
-    name, *words = demo.command.split()
+    name, *words = map(BuiltInName, demo.command.split())
     prints_text = not args.quiet and args.json not in ("-", "/dev/stdout")
     if args.name in RECORDING_DEMOS:
         _unpack_recording(args.name)

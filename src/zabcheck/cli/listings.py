@@ -10,9 +10,8 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
-from zabcheck.cli.options import load_model_argument
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
-from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES
+from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES, shipped
 from zabcheck.model_loader import load_model
 
 if TYPE_CHECKING:
@@ -44,13 +43,13 @@ def run_models(arguments: Sequence[str]) -> int:
     args = parser.parse(arguments)
     writer = ReportWriter(args)
     if args.model:
-        model = load_model_argument(args.model)
+        model = load_model(args.model)
         title = f"{model.name}: {model.sentence}"
         writer.write_and_show(
             _describe_model(model), lambda console: _show_model(console, model, args), names=(title,)
         )
         return ExitStatus.HOLDS
-    records = [_describe_model(load_model(name)) for name in MODEL_NAMES]
+    records = [_describe_model(shipped(name)) for name in MODEL_NAMES]
     sentences = {record["name"]: record["sentence"] for record in records}
     tables = {title: {name: sentences[name] for name in names} for title, names in MODEL_GROUPS.items()}
     intro = "Run `zabcheck check NAME`, or `zabcheck models NAME` for a model's options."
@@ -74,7 +73,7 @@ def run_properties(arguments: Sequence[str]) -> int:
 
     description = "List a model's properties, with the variants that each one catches."
     args = _build_listing_parser("properties", description).parse(arguments)
-    writer, model = ReportWriter(args), load_model_argument(args.model)
+    writer, model = ReportWriter(args), load_model(args.model)
     records = _describe_properties(model)
     entries = [*map(make_entry, records)] or [(f"model '{model.name}' has no properties", "", ())]
     writer.write_and_show(records, lambda console: show_entries(console, entries), names=list_names(records))
@@ -102,7 +101,7 @@ def run_variants(arguments: Sequence[str]) -> int:
     parser = _build_listing_parser("variants", description)
     add_option(parser, "--verbose", "describe every variant, with the properties that catch it")
     args = parser.parse(arguments)
-    writer, model = ReportWriter(args), load_model_argument(args.model)
+    writer, model = ReportWriter(args), load_model(args.model)
     records = _describe_variants(model)
     writer.write_and_show(records, show, names=list_names(records))
     return ExitStatus.HOLDS
@@ -169,7 +168,7 @@ def _describe_variants(model: Model[Any]) -> list[JsonObject]:
 
 
 def _is_zookeeper(model: Model[Any]) -> bool:
-    return model.base.name == "zookeeper" and model.base is load_model("zookeeper")
+    return model.base.name == "zookeeper" and model.base is shipped("zookeeper")
 
 
 def _find_switches(model: Model[Any]) -> dict[str, tuple[str, ...]]:

@@ -15,6 +15,7 @@ from zabcheck.former_names import (
     translate_variants,
 )
 from zabcheck.model_loader import load_model
+from zabcheck.model_names import BuiltInName
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -64,6 +65,7 @@ def _split_options(command: Sequence[str]) -> list[list[str]]:
 
 def _find_model(command: Sequence[str]) -> str:
     """Return the model of a command. The suite, walks without a model and recordings are those of ``zookeeper``."""
+    default = BuiltInName("zookeeper")
     if command[0] == "validate":
-        return dict(pairwise(command)).get("--model", "zookeeper")
-    return "zookeeper" if command[1].startswith("--") else command[1]
+        return dict(pairwise(command)).get("--model", default)
+    return default if command[1].startswith("--") else command[1]

@@ -17,7 +17,6 @@ from zabcheck.cli.checking import check, simulate
 from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
-from zabcheck.cli.validation.model_trace import find_model_option
 from zabcheck.gate.build_table import list_build_commands
 from zabcheck.gate.config import VACUOUS_KEY, expand_pattern
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, NO_VIOLATION, Expectation, parse_expectation
@@ -38,6 +37,7 @@ from zabcheck.gate.process import runs_user_code
 from zabcheck.input_limits import GATE_CHECKS
 from zabcheck.model import shipped
 from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_names import require_unambiguous
 from zabcheck.traces.ingest.redaction import Redactor
 
 if TYPE_CHECKING:
@@ -69,16 +69,6 @@ class GateCheck:
     @property
     def title(self) -> str:
         return " ".join(self.display_arguments)
-
-    @property
-    def model(self) -> str | None:
-        """The argument that selects the model, if the command has one."""
-        if self.command[0] == "validate":
-            return find_model_option(self.command)
-        has_model = (
-            self.command[0] != "bugs" and len(self.command) > 1 and not self.command[1].startswith("-")
-        )
-        return self.command[1] if has_model else None
 
     def format_limit_options(self, allocation: ResourceAllocation) -> tuple[str, ...]:
         """Return the options that limit the command to its allocated workers and memory."""
@@ -155,6 +145,7 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
             # Takes all workers and so runs alone: concurrent ensembles could choose the same free ports.
             yield GateCheck(build_command, _read_expectation(table), table.line, MAX_WORKERS)
         return
+    _require_unambiguous_models(table)
     subject_key = SUBJECT_KEYS[table.command]
     if table.command == "check":
         _reject_walks(table)
@@ -191,6 +182,14 @@ def _expand_table(table: GateTable, memory: int) -> Iterator[GateCheck]:
                 )
             workers = getattr(parsed, "workers", None) or 1
             yield GateCheck(command, expected, table.line, workers, max_memory)
+
+
+def _require_unambiguous_models(table: GateTable) -> None:
+    for model in table.list_values("model") if "model" in table.values else ():
+        try:
+            require_unambiguous(model, table.path.parent)
+        except UsageError as error:
+            raise table.make_error("model", error.message, error.hint) from None
 
 
 def _reject_walks(table: GateTable) -> None:

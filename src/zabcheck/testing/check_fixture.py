@@ -15,13 +15,8 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.stored_query import StoredQuery
 from zabcheck.checks.search import accepts_zoo_cfg
 from zabcheck.model import RESTART_INPUTS
-from zabcheck.model_loader import (
-    ModelSource,
-    is_model_path,
-    list_hidden_files,
-    load_model,
-    resolve_dotted_name,
-)
+from zabcheck.model_loader import ModelSource, is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_names import BuiltInName, require_unambiguous
 from zabcheck.option_parsing import (
     REPORTING_OPTIONS,
     SEARCH_OPTIONS,
@@ -34,8 +29,8 @@ from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.testing.check_use import CheckUse, CheckUses
 from zabcheck.testing.failures import fail_on_checker_error, fail_test, locate_assertion
-from zabcheck.testing.generated_tests import has_varied_scope, read_options, read_property
-from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats, record_warnings
+from zabcheck.testing.generated_tests import has_varied_scope, is_generated, read_options, read_property
+from zabcheck.testing.plugin import MERGING_WARNING_PROPERTY, record_caveats
 from zabcheck.testing.schedule import Schedule
 from zabcheck.testing.state_merging import describe_missing_merging
 from zabcheck.traces.ingest.bundled import refers_to_bundled
@@ -71,6 +66,9 @@ class CheckFixture:
         with fail_on_checker_error():
             if isinstance(model, str):
                 model = resolve_dotted_name(model, self._folder)
+                if is_generated(self._item):
+                    model = BuiltInName(model)
+            require_unambiguous(model, self._folder)
             is_file = isinstance(model, (str, Path)) and is_model_path(str(model))
             loaded = load_model(self._folder / str(model) if is_file else model)
             kind, options = classify_check(loaded), read_options(self._item, loaded, options)
@@ -92,9 +90,8 @@ class CheckFixture:
             model_argument = model if isinstance(model, str) else ""
             if is_file:
                 model_argument = os.path.relpath(self._folder / str(model))
-            warnings = list_hidden_files(model, self._folder, Path(), base=self._folder)
             self._uses.append(use := CheckUse(locate_assertion()))
-            return ModelAssertions(loaded, scope, options, self._item, model_argument, warnings, use, kind)
+            return ModelAssertions(loaded, scope, options, self._item, model_argument, use, kind)
 
 
 @dataclass(frozen=True)
@@ -108,7 +105,6 @@ class ModelAssertions:
     item: pytest.Item
     word: str = ""
     """The model's command-line argument; empty if the model was passed as an object."""
-    _warnings: tuple[str, ...] = field(default=(), repr=False, compare=False)
     _use: CheckUse = field(default_factory=CheckUse, repr=False, compare=False)
     _kind: CheckKind = field(default=CheckKind.SEARCH, repr=False, compare=False)
 
@@ -174,7 +170,6 @@ class ModelAssertions:
 
     def _start_run(self) -> None:
         self._use.has_run = True
-        record_warnings(self.item, self._warnings)
 
     def _restrict_to(self, name: str) -> ModelAssertions:
         """Return the same query, restricted to the property ``name``."""
@@ -193,7 +188,7 @@ class ModelAssertions:
         properties = (*as_tuple(words.get("property")), *properties)
         options = parse_search_options(words | {"property": properties, "witness": witness})
         stored = StoredQuery(self.scope, variants, has_varied_scope(self.item), is_editable=True)
-        return self._kind.phases.restore(self.model, stored, None, options).with_warnings(self._warnings)
+        return self._kind.phases.restore(self.model, stored, None, options)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         self._start_run()

@@ -17,16 +17,15 @@ import pytest
 
 from zabcheck.api import validate
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.model_loader import is_model_path, list_hidden_files, load_model, resolve_dotted_name
+from zabcheck.model_loader import is_model_path, load_model, resolve_dotted_name
+from zabcheck.model_names import require_unambiguous
 from zabcheck.option_parsing import as_tuple, parse_limits, require_known_options
 from zabcheck.reports.ci_formats.suite import describe_problems
 from zabcheck.reports.commands.validate_suite import build_validation_suite
-from zabcheck.reports.text.caveats import list_caveats
 from zabcheck.reports.text.recovery import list_restart_risks
 from zabcheck.reports.text.status import format_status_headline, format_status_line
 from zabcheck.testing.failures import fail_on_checker_error, fail_test
 from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_caveats
-from zabcheck.traces.results.outcome import add_warnings
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -90,10 +89,11 @@ class RecordingFixture:
         if isinstance(source, (str, Path)):
             name = resolve_dotted_name(str(source), self._folder)
             source = self._folder / name if is_model_path(name) else name
+        require_unambiguous(source, self._folder)
         model = load_model(source)
         bounds = [field.name for field in dataclasses.fields(model.scope)]
         require_known_options(options, (*MODEL_OPTIONS, *bounds))
-        outcome = validate(
+        return validate(
             self.path,
             model=model,
             scope={name: options[name] for name in bounds if name in options},
@@ -103,8 +103,6 @@ class RecordingFixture:
             clock_skew=options.get("clock_skew", 0),
             limits=parse_limits(options),
         )
-        outcome = add_warnings(outcome, list_hidden_files(source, self._folder, Path(), base=self._folder))
-        return dataclasses.replace(outcome, caveats=list_caveats(outcome))
 
     def healthy(self) -> Outcome:
         """Assert that the overall status is ``healthy``: no data loss, divergence, violation or outage."""

@@ -21,7 +21,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checks.search import prepare_query
 from zabcheck.cli.ensemble.fault_injection import inject_faults
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
-from zabcheck.cli.options import load_model_argument
 from zabcheck.cli.report_writer import ReportWriter
 from zabcheck.cli.signals import stop_loop_on_signal
 from zabcheck.cli.validation.validate import compute_exit_status
@@ -30,6 +29,7 @@ from zabcheck.conformance.recipes.workload import FINISH_TIMEOUT, RecipeWorkload
 from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.model import RECIPES
 from zabcheck.model.recipes.service import Coordination
+from zabcheck.model_loader import load_model
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.summary import Field, Summary
 from zabcheck.traces import jsonl
@@ -60,7 +60,7 @@ def format_counts(counts: Counter[str]) -> str:
 
 def load_recipe(word: str, clients: int | None, variants: Sequence[str]) -> tuple[Coordination, Any]:
     """Load a recipe by name or path, and return its model and its scope with the given clients and variants."""
-    model = load_model_argument(word)
+    model = load_model(word)
     if not isinstance(model, Coordination):
         raise UsageError(
             f"--recipe: '{word}' is not a recipe",
