@@ -14,6 +14,7 @@ from zabcheck.reports.commands.guarantees import (
     describe_bounds,
     describe_composition,
     describe_guarantees,
+    describe_remedy,
     describe_scopes,
     label_remarks,
 )
@@ -78,6 +79,7 @@ def build_check_page(result: CheckResult) -> ReportPage:
             clause=clause,
         )
     remarks = (
+        *describe_remedy(result),
         *describe_guarantees(result),
         *describe_composition(result),
         *describe_scopes(result),

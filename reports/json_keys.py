@@ -105,7 +105,7 @@ WALK_SAMPLE: Keys = (
     *("seed", "count", "steps", "longest", "max_length", "unconfirmed", "failed", "drawn", "options"),
 )
 CHECK_RESULT: Keys = (
-    *("model", "scope", "variants", "engine", "workers", "store", "verdict", "reason"),
+    *("model", "scope", "variants", "engine", "workers", "store", "verdict", "reason", "remedy"),
     *("distinct_states", "generated_states", "depth", "states_by_depth", "transitions", "properties"),
     *("counterexample", "witness", "terminal_states", "deadlocks", "seconds", "peak_memory_bytes"),
     *("bytes_per_state", "collision_bound", "evaluations", "symmetric_states", "notes", "remarks"),

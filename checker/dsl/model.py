@@ -72,6 +72,8 @@ P = TypeVar("P")  # the scope class of a preset
 F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
 
+DEADLOCK = "Deadlock"  # the name of the property that `Model.final` declares
+
 
 class Model(Generic[C]):
     """A protocol: initial states, transitions and properties over a scope.
@@ -457,7 +459,14 @@ class Model(Generic[C]):
 
     def final(self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
-        return self._declare_property(PropertyKind.FINAL, name="Deadlock")(function)
+        return self._declare_property(PropertyKind.FINAL, name=DEADLOCK)(function)
+
+    def forbid_ends(self) -> Model[C]:
+        """Return a copy of this model in which no state is final."""
+        strict = self.make_preset(self.name, self.sentence, self.scope)
+        strict.draw_options = self.draw_options
+        strict.properties[DEADLOCK] = Property(DEADLOCK, _is_never_final, None, PropertyKind.FINAL)
+        return strict
 
     def assertion(
         self, name: str, sentence: str = "", source: str = "", *, unreachable: bool = False
@@ -635,6 +644,10 @@ class Model(Generic[C]):
         """Return the remarks on a search in which the ``selected`` properties hold."""
         return tuple(self._pass_remarks(scope, selected)) if self._pass_remarks else ()
 
+    def list_guarantees(self) -> list[str]:
+        """Return the main properties: those in `guarantees`, or else those that the glossary labels."""
+        return list(self.guarantees) or [name for name in self.glossary.labels if name in self.properties]
+
     def find_coverage_goal(self, name: str) -> Property | None:
         """Return the goal that exercises the property ``name``, if it declares one."""
         prop = self.properties[name]
@@ -660,6 +673,11 @@ class Model(Generic[C]):
 
     def __repr__(self) -> str:
         return f"Model({self.name!r})"
+
+
+def _is_never_final(_state: object) -> bool:
+    """A state without a successor must be declared final."""
+    return False
 
 
 def has_user_code(model: Model[Any]) -> bool:

@@ -2,20 +2,21 @@
 
 A bound exists only in the model, so it does not excuse the failure: the step runs on past it. Unless a guard then
 disables the step, the assertion is violated. The step is *cut short*: it keeps the failure and loses its writes, so
-that no state lies beyond the bound. Any other failure in a disabled step is discarded, with a warning. That includes a
-fault or an intervention, in which a bound is a guard.
+that no state lies beyond the bound. Any other failure in a disabled step is discarded, and prevents a pass. That
+includes a fault or an intervention, in which a bound is a guard.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.primitives import ignored_writes
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable
+    from collections.abc import Container, Iterable, Iterator
 
     from zabcheck.checker.evaluation.selection import Selection
 
@@ -23,14 +24,20 @@ if TYPE_CHECKING:
 MAX_LIFTED_BOUNDS = 10
 
 
+def explain_discarded(failures: Iterable[tuple[str, str]]) -> Iterator[StopReason]:
+    """Yield the doubt about each of `AssertionLog.discarded`."""
+    for name, transition in sorted(failures):
+        yield StopReason(
+            StopCause.DISCARDED_ASSERTION,
+            properties=(name,),
+            detail=f"the assertion {name} fails in {transition}, where a later guard disables the step",
+            remedy=f"in {transition}, move the guard above the assertion",
+        )
+
+
 def describe_discarded(failures: Iterable[tuple[str, str]], violated: Container[str] = ()) -> list[str]:
     """Return a warning on each of `AssertionLog.discarded` whose assertion is not ``violated`` anyway."""
-    return [
-        f"the assertion {name} fails in {transition}, but a later guard disables that step, so the failure "
-        "does not count; move the guard up, above the assertion"
-        for name, transition in sorted(failures)
-        if name not in violated
-    ]
+    return [each.with_remedy for each in explain_discarded(failures) if each.properties[0] not in violated]
 
 
 class AssertionLog:

@@ -17,7 +17,7 @@ from zabcheck.checker.evaluation.dict_order import collect_sampled_dicts, note_s
 from zabcheck.checker.exploration.problem import PropertyHit, SearchStats, StopSearch, read_current_memory
 from zabcheck.checker.exploration.vacuity import find_idle
 from zabcheck.checker.garbage_collection import collect_garbage_rarely
-from zabcheck.checker.result import Progress, WalkSample
+from zabcheck.checker.result import Progress, Vacuity, WalkSample
 from zabcheck.checker.walks.scopes import WALKS_PER_SCOPE, ScopeSource
 from zabcheck.checker.walks.shrinking import ScopedWalk, Shrinker
 from zabcheck.checker.walks.walker import Walker
@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 # The walks that a worker takes between two messages.
 BATCH_SIZE = 2 * WALKS_PER_SCOPE
 IN_NO_WALK = "no walk drew the options that it needs"
-OUTSIDE_COVERAGE = "no walk that checked it reached its coverage goal"
+_OUTSIDE_COVERAGE = "no walk that checked it reached its coverage goal"
+OUTSIDE_COVERAGE = Vacuity(_OUTSIDE_COVERAGE, _OUTSIDE_COVERAGE, "raise --walks, or the bounds")
 UNCONFIRMED = StopReason(StopCause.OTHER, detail="confirmed by no walk")
 UNREACHED = StopReason(StopCause.OTHER, detail="reached by no walk")
 
@@ -53,7 +54,7 @@ class Tally:
     reached: dict[str, tuple[int, int]] = field(default_factory=dict)
     checked: set[str] = field(default_factory=set)
     # By property that some walk did not exercise: the reason.
-    idle: dict[str, str] = field(default_factory=dict)
+    idle: dict[str, Vacuity] = field(default_factory=dict)
     exercised: set[str] = field(default_factory=set)
     pending: set[str] = field(default_factory=set)
     confirmed: set[str] = field(default_factory=set)
@@ -126,12 +127,12 @@ class RandomSimulation:
         stats.discarded_failures = tally.discarded_failures
         self._record_traces(stats, failure, witness)
         if not failure:
-            reason = self._record_undecided(stats, reason)
+            self._record_undecided(stats)
         stats.stop_reason = replace(reason, walks=tally.walks, steps=tally.steps)
         return stats
 
-    def _record_undecided(self, stats: SearchStats, reason: StopReason) -> StopReason:
-        """Record what the walks left open. Return ``reason``, unless they finished without checking anything."""
+    def _record_undecided(self, stats: SearchStats) -> None:
+        """Record what the walks left open."""
         tally, options = self._tally, self.problem.options
         checked = (stats.problem or self.problem).selection.checked
         unreached = {*options.properties, options.witness} - tally.reached.keys()
@@ -140,11 +141,6 @@ class RandomSimulation:
                 stats.undecided_reasons[prop.name] = UNCONFIRMED
             elif prop.kind is PropertyKind.GOAL and prop.name in unreached:
                 stats.undecided_reasons[prop.name] = UNREACHED
-        if reason.cause is not StopCause.WALKS_FINISHED:
-            return reason
-        if all(prop.kind is PropertyKind.GOAL for prop in checked):
-            return StopReason(StopCause.WALKS_IDLE, detail="the walks checked no safety or liveness property")
-        return reason if tally.steps else StopReason(StopCause.WALKS_IDLE, detail="the walks took no step")
 
     def _take_walks(self) -> None:
         first, tally, count = self.simulation.first, self._tally, self.problem.options.workers

@@ -95,6 +95,12 @@ def smallest(s: State, me: int) -> bool:
     )
 
 
+@model.final
+def all_delivered(s: State) -> bool:
+    """A run ends once every node has started, and has processed all ids."""
+    return all(node.started and not node.inbox for node in s.nodes.values())
+
+
 def is_open(s: State) -> bool:
     """Return whether some node can still win."""
     return any(node.result == "open" for node in s.nodes.values())

@@ -147,3 +147,9 @@ def hear_release(s: State, me: int, other: int) -> None:
 def exclusive(s: State, one: int, other: int) -> bool:
     """No two processes are in the critical section at the same time."""
     return not (s.processes[one].inside and s.processes[other].inside)
+
+
+@model.final
+def out_of_time(s: State) -> bool:
+    """A run ends only once a clock has reached the bound."""
+    return any(process.clock == s.scope.clock for process in s.processes.values())

@@ -171,6 +171,12 @@ def safe(s: State, one: tuple[int, int], other: tuple[int, int]) -> bool:
     return one[0] != other[0] or one not in s.committed or other not in s.committed
 
 
+@model.final
+def out_of_terms(s: State) -> bool:
+    """A run ends only once the terms are used up."""
+    return any(server.term == s.scope.terms for server in s.servers.values())
+
+
 @model.variant("gullible", "servers vote without comparing logs", caught_by=("complete", "safe"))
 def gullible(scope: Scope) -> Scope:
     """Let servers vote without comparing logs."""

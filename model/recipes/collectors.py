@@ -392,6 +392,12 @@ def all_collected(s: State, source: str) -> bool:
     return any(believes(s, c, make_claim(source)) for c in s.clients)
 
 
+@model.final
+def may_rest(_s: State) -> bool:
+    """Collectors never finish, so a run may end wherever they all wait. ``AllCollected`` judges such an end."""
+    return True
+
+
 @model.invariant(over=list_collectors, name="LiveMembership", needs={"detector": "session"})
 def live_membership(s: State, c: Id) -> bool | because:
     """A collector has a status node only while it has an open session, and always while it collects."""

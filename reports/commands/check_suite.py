@@ -16,7 +16,7 @@ from zabcheck.reports.ci_formats.suite import (
     wrap_sentences,
 )
 from zabcheck.reports.commands.check_summary import describe_verdict
-from zabcheck.reports.commands.guarantees import label_remarks, list_context
+from zabcheck.reports.commands.guarantees import describe_remedy, label_remarks, list_context
 from zabcheck.reports.text.lifecycle import format_root_cause
 from zabcheck.reports.text.trace_table import format_trace_table
 
@@ -43,7 +43,9 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
     """
     cases = [_build_case(result, name, outcome, command) for name, outcome in result.properties.items()]
     if result.verdict == "incomplete":
-        details = join_paragraphs(_describe_remarks(result), command=command)
+        remedy = wrap_sentences(map(str, describe_remedy(result)))
+        run = _describe_trace(result.undecided_run) if result.undecided_run else []
+        details = join_paragraphs(remedy, run, _describe_remarks(result), command=command)
         cases.append(Case("search", "undecided", result.reason, details))
     remarks = () if result.verdict == "violated" else list_context(result)
     return Suite(
@@ -60,7 +62,8 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     traces = [candidate for candidate in (result.counterexample, *result.other_violations) if candidate]
     trace = next((candidate for candidate in traces if candidate.property == name), None)
     unreached: Status = "failed" if result.verdict == "violated" and not traces else "skipped"
-    status = _STATUSES.get(outcome.verdict, unreached)
+    is_doubted = any(name in doubt.properties for doubt in result.doubts)
+    status = "skipped" if is_doubted else _STATUSES.get(outcome.verdict, unreached)
     message = outcome.note or ("" if status == "passed" else outcome.sentence)
     summary, details, locations = "", "", parse_location(outcome.where)
     if outcome.verdict == "incomplete" and not outcome.note:
@@ -85,7 +88,6 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
         details,
         locations,
         description=outcome.sentence,
-        vacuous=name in result.vacuous,
         label=result.labels[name],
         summary=summary,
         is_exercised=not outcome.vacuous,

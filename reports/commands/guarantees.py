@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.result import CAVEAT_LABELS, SUITE_NAME, RemarkKind, format_names
+from zabcheck.checker.result import CAVEAT_LABELS, SUITE_NAME, RemarkKind
 from zabcheck.reports.commands.walks import describe_walks
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Sequence
+    from collections.abc import Container, Iterator
 
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
 
@@ -79,9 +79,9 @@ def describe_bounds(result: CheckResult) -> tuple[Field, ...]:
     )
 
 
-def describe_vacuous(names: Sequence[str], labels: PropertyLabels) -> str:
-    """Return the suffix that marks a pass as vacuous; empty if there are no ``names``."""
-    return f" (vacuous: {format_names(names, labels)})" if names else ""
+def describe_remedy(result: CheckResult) -> tuple[Field, ...]:
+    """Return the line with the change that settles the reason of an incomplete result, if one is known."""
+    return (Field("Action", result.remedy),) if result.remedy else ()
 
 
 def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> Iterator[Field]:

@@ -10,10 +10,10 @@ from rich.table import Table
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_flag
-from zabcheck.checker.result import format_names
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
 from zabcheck.reports.commands.check_summary import list_quiet_warnings
+from zabcheck.reports.commands.guarantees import describe_remedy
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.console import VERDICT_STYLES
@@ -46,15 +46,14 @@ class SweepRow:
 
     @property
     def explanation(self) -> str:
-        """The reason for an incomplete result, or else the violated or vacuous properties."""
+        """The reason for an incomplete result, or else the violated properties."""
         if self.result is None:
             return NOT_RUN_MESSAGE
         labels = self.result.labels
         violated = [
             labels[name] for name, outcome in self.result.properties.items() if outcome.verdict == "violated"
         ]
-        vacuous = f"vacuous: {format_names(self.result.vacuous, labels)}" if self.result.vacuous else ""
-        return self.result.reason or ", ".join(violated) or vacuous
+        return self.result.reason or ", ".join(violated)
 
 
 def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
@@ -66,16 +65,11 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     )
     missing = sum(row.result is None for row in rows)
     suffix = f" ({missing} not run)" if missing else ""
-    if vacuous := sum(bool(row.result is not None and row.result.vacuous) for row in rows):
-        suffix += f" ({vacuous} vacuous)"
     if any(row.result is not None and row.result.composition for row in rows):
         suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
     results = [row.result for row in rows if row.result is not None]
-    # The text of a warning on copying can differ between scopes, so its location identifies it.
-    locations = {str(each.copy_warning): each.copy_warning.where for each in results if each.copy_warning}
-    found = (text for result in results for text in list_quiet_warnings(result))
-    warnings = tuple({locations.get(text, text): text for text in found}.values())
+    warnings = tuple(dict.fromkeys(text for result in results for text in list_quiet_warnings(result)))
     limits = (
         Field(*caveat)
         for result in results
@@ -85,6 +79,7 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
     return Summary(
         worst,
         f"{model} with {format_count(len(rows), 'combination')} of bounds: {totals}{suffix}",
+        () if first.result is None else describe_remedy(first.result),
         print_body=lambda console: _print_table(console, rows),
         caveats=tuple(dict.fromkeys((*label_warnings(warnings), *limits))),
         warnings=warnings,

@@ -11,7 +11,7 @@ from zabcheck.checker.dsl.model import LIVENESS_KINDS, Model, PropertyKind, Vari
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.exploration.query import Query, build_query
 from zabcheck.checker.result import CheckResult, Remark, RemarkKind, append_remarks
-from zabcheck.checker.run import build_resumed_query, run_query
+from zabcheck.checker.run import build_resumed_query, decide, run_query
 from zabcheck.checks.root_cause import add_root_causes
 
 if TYPE_CHECKING:
@@ -61,20 +61,24 @@ def prepare_query(
 def run_and_explain(
     query: Query, engine: str | None = None, simulation: Simulation | None = None
 ) -> CheckResult:
-    """Run a prepared query, and annotate any counterexample with its root cause."""
+    """Run a prepared query, apply the pass rule, and annotate any counterexample with its root cause."""
     with query.model.use_own_modules():
-        if simulation is not None:
-            result = run_query(query, engine, simulation)
-            return _explain_result(query.with_walk_options(result), result)
-        if query.options.compose:
-            from zabcheck.checks.composition import run_composition, run_part  # noqa: PLC0415 - imports the model
+        return decide(query, partial(_run, engine=engine, simulation=simulation))
 
-            return run_composition(query, partial(_search_by_priority, run=run_part, engine=engine))
-        if query.model.name == "failover":
-            from zabcheck.checks.reduction import run_reduced  # noqa: PLC0415 - imports the model
 
-            return _search_by_priority(query, run_reduced, engine)
-        return _search_by_priority(query, run_query, engine)
+def _run(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
+    if simulation is not None:
+        result = run_query(query, engine, simulation)
+        return _explain_result(query.with_walk_options(result), result)
+    if query.options.compose:
+        from zabcheck.checks.composition import run_composition, run_part  # noqa: PLC0415 - imports the model
+
+        return run_composition(query, partial(_search_by_priority, run=run_part, engine=engine))
+    if query.model.name == "failover":
+        from zabcheck.checks.reduction import run_reduced  # noqa: PLC0415 - imports the model
+
+        return _search_by_priority(query, run_reduced, engine)
+    return _search_by_priority(query, run_query, engine)
 
 
 def _search_by_priority(

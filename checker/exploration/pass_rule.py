@@ -1,0 +1,212 @@
+"""Decides whether a search without a violation is a pass: it must have tested something, and left no doubt.
+
+Every front end takes its verdict from `require_evidence`. A violation always stays a violation.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.diagnostics import StopCause, StopReason
+from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.model import DEADLOCK
+from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.evaluation.assertion_log import explain_discarded
+from zabcheck.checker.result import Remark, RemarkKind, append_remarks, format_names
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.query import Query
+    from zabcheck.checker.result import CheckResult, PropertyResult
+
+UNDECLARED_END = StopReason(
+    StopCause.UNDECLARED_END,
+    detail="a state has no successor, and is not declared final",
+    remedy="add `model.final(lambda s: ...)` with the condition of an intended end, or `lambda s: True` if any "
+    "end is intended; otherwise correct the deadlock",
+)
+NO_PROPERTY = StopReason(
+    StopCause.NOTHING_CHECKED,
+    detail="no property was checked",
+    remedy="put `@model.invariant()` above a function of the state that must always be true",
+)
+NO_STEP = StopReason(
+    StopCause.NOTHING_CHECKED,
+    detail="the walks took no step",
+    remedy="raise --length, or correct the guards that disable every step in the initial state",
+)
+
+
+def require_evidence(query: Query, result: CheckResult, run: Callable[[Query], CheckResult]) -> CheckResult:
+    """Return ``result``, or an incomplete one with the reasons why it is no pass.
+
+    ``run`` repeats the search or the walks for another query. Finished walks keep `CheckResult.has_finished_walks`
+    only if they leave no doubt.
+    """
+    if not (result.verdict == "holds" or result.has_finished_walks):
+        return append_remarks(result, *(Remark(RemarkKind.WARNING, text) for text in _list_warnings(result)))
+    doubts = list(_list_flaws(result))
+    if not query.is_part:
+        result = replace(result, vacuous=_list_important_vacuous(query, result))
+        doubts += (*_explain_vacuous(query.model, result), *_explain_untested(result))
+    if _may_have_undeclared_end(query, result):
+        ends = run(_build_end_query(query, is_simulation=result.walks is not None))
+        result = replace(result, seconds=result.seconds + ends.seconds)
+        if ends.counterexample:
+            doubts.append(UNDECLARED_END)
+            result = _add_end(result, ends)
+        elif ends.stop_reason and ends.stop_reason.cause is not StopCause.WALKS_FINISHED:
+            doubts.append(ends.stop_reason)
+    return _withhold_pass(result, doubts) if doubts else result
+
+
+def _withhold_pass(result: CheckResult, doubts: list[StopReason]) -> CheckResult:
+    """Make the first doubt the reason. The others become remarks, so that one edit can settle all of them."""
+    first, *others = doubts
+    reason = replace(first, walks=result.walks.count, steps=result.walks.steps) if result.walks else first
+    return replace(
+        append_remarks(result, *(Remark(RemarkKind.UNDECIDED, each.with_remedy) for each in others)),
+        verdict="incomplete",
+        reason=str(reason),
+        stop_reason=reason,
+        doubts=tuple(doubts),
+        guarantees={},
+        suggestions=(),
+    )
+
+
+def _list_flaws(result: CheckResult) -> Iterator[StopReason]:
+    """Yield the signs that the searched model does not behave as its code reads."""
+    if shared := result.copy_warning:
+        detail = f"a shared object may change the verdict ({shared.where}: {shared.problem})"
+        yield StopReason(StopCause.SHARED_OBJECT, detail=detail, remedy=shared.remedy)
+    yield from explain_discarded(result.discarded_failures)
+
+
+def _list_warnings(result: CheckResult) -> Iterator[str]:
+    """Yield the flaws of a result that is no pass anyway. They may explain its violation, or hide another."""
+    if result.copy_warning:
+        yield str(result.copy_warning)
+    yield from (doubt.with_remedy for doubt in explain_discarded(result.discarded_failures))
+
+
+def _list_important_vacuous(query: Query, result: CheckResult) -> tuple[str, ...]:
+    """Return the vacuous properties that the question is about. Without guarantees, it is about all of them."""
+    model = query.model
+    important = (
+        query.options.properties
+        or model.list_guarantees()
+        or model.properties.keys() - model.unused_properties
+    )
+    return tuple(
+        name
+        for name, outcome in result.properties.items()
+        if outcome.vacuous
+        and (name in important or (name in model.properties and model.properties[name].idle))
+    )
+
+
+def _explain_vacuous(model: Model[Any], result: CheckResult) -> Iterator[StopReason]:
+    """Yield the doubts about the properties in `CheckResult.vacuous`. Those that wider bounds settle share one."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    needed = _merge_unmet_bounds([result.properties[name] for name in result.vacuous])
+    for name in result.vacuous:
+        outcome = result.properties[name]
+        if outcome.coverage_goal and not outcome.coverage_goal.reached and outcome.coverage_goal.unmet:
+            why = "the bounds are too small"
+            remedy = f"use {format_flags(needed)}, or select other properties with --property"
+        else:
+            why, remedy = outcome.vacuity.reason, outcome.vacuity.remedy
+        groups.setdefault((model.properties[name].idle or why, remedy), []).append(name)
+    for (why, remedy), names in groups.items():
+        subject = f"{format_names(names, result.labels)} {'are' if names[1:] else 'is'}"
+        detail = f"{subject} vacuous because {why}"
+        yield StopReason(StopCause.VACUOUS, properties=tuple(names), detail=detail, remedy=remedy)
+
+
+def _merge_unmet_bounds(outcomes: list[PropertyResult]) -> dict[str, int | str]:
+    """Return bounds that reach the coverage goals of all ``outcomes``, as far as the model knows them."""
+    merged: dict[str, int | str] = {}
+    for goal in (each.coverage_goal for each in outcomes):
+        for name, value in goal.unmet.items() if goal and not goal.reached else ():
+            earlier = merged.get(name)
+            merged[name] = (
+                max(value, earlier) if isinstance(value, int) and isinstance(earlier, int) else value
+            )
+    return merged
+
+
+def _explain_untested(result: CheckResult) -> Iterator[StopReason]:
+    """Yield the doubts about properties that were left undecided, and about a check that tested nothing at all."""
+    for name in result.undecided:
+        outcome = result.properties[name]
+        remedy = (
+            "change the options that exclude it"
+            if outcome.status == "unchecked"
+            else "raise --walks or --length, or decide it with `zabcheck check`"
+        )
+        detail = f"{result.labels[name]} is undecided ({outcome.note})"
+        yield StopReason(StopCause.VACUOUS, properties=(name,), detail=detail, remedy=remedy)
+    if not (result.vacuous or any(map(_is_evidence, result.properties.values()))):
+        yield _explain_no_evidence(result)
+    elif result.walks and not result.walks.steps:
+        yield NO_STEP
+
+
+def _is_evidence(outcome: PropertyResult) -> bool:
+    if outcome.kind == PropertyKind.GOAL.value:
+        return outcome.verdict == "reached"
+    return outcome.status == "exercised" and not outcome.allows_any_end
+
+
+def _explain_no_evidence(result: CheckResult) -> StopReason:
+    """Return `NO_PROPERTY`, or what the model's own properties lack."""
+    for name, outcome in result.properties.items():
+        label = result.labels[name]
+        if outcome.vacuous:
+            why, remedy = f"{label} is vacuous because {outcome.vacuity.reason}", outcome.vacuity.remedy
+        elif outcome.status == "unchecked":
+            why, remedy = f"{label}: {outcome.note}", f"select it with --property {label}"
+        elif outcome.kind == PropertyKind.GOAL.value:
+            why, remedy = f"the goal {label} was not reached", f"raise the bounds, or {NO_PROPERTY.remedy}"
+        else:
+            continue
+        return replace(NO_PROPERTY, detail=f"{NO_PROPERTY.detail} ({why})", remedy=remedy)
+    return NO_PROPERTY
+
+
+def _may_have_undeclared_end(query: Query, result: CheckResult) -> bool:
+    """Return whether a state has no successor, and the model does not say which states may.
+
+    A search for goals alone needs no ends: a reached goal has its witness.
+    """
+    properties = query.model.properties
+    selected = {properties[name].kind for name in query.options.properties}
+    is_declared = any(prop.kind is PropertyKind.FINAL for prop in properties.values())
+    return result.terminal_states > 0 and not is_declared and selected != {PropertyKind.GOAL}
+
+
+def _build_end_query(query: Query, *, is_simulation: bool) -> Query:
+    """Return the query whose counterexample leads to an end that no bound explains.
+
+    The engines test for a bound only while they check deadlocks, so this takes a second search. Walks keep their
+    properties, because those steer them.
+    """
+    selected = query.options.properties
+    properties = selected and (*selected, DEADLOCK) if is_simulation else (DEADLOCK,)
+    options = replace(
+        query.options, properties=properties, witness=None, all_violations=False, checkpoint=None, resume=None
+    )
+    return replace(query, model=query.model.forbid_ends(), options=options)
+
+
+def _add_end(result: CheckResult, ends: CheckResult) -> CheckResult:
+    """Return ``result`` with the trace of ``ends``, and with the property that this trace refers to."""
+    properties = result.properties.copy()
+    properties[DEADLOCK] = replace(
+        ends.properties[DEADLOCK], verdict="incomplete", note="the model declares no final states", where=""
+    )
+    return replace(result, properties=properties, undecided_run=ends.counterexample)
