@@ -37,16 +37,16 @@ def time_command(arguments: list[str]) -> float:
 def time_check(
     arguments: str, command: str = CURRENT_COMMAND, cache: str | None = None, verb: str = "check"
 ) -> TimedCheck:
-    """Run a check, with ``cache`` as its cache directory if given. Exit unless the check reaches a verdict."""
+    """Run a check, with ``cache`` as its cache directory if given. Exit unless the check finishes."""
     line = f"{command} {verb} {arguments} --quiet --json -"
     environment = os.environ | ({"XDG_CACHE_HOME": cache} if cache else {})
     started, cpu_before = time.monotonic(), read_child_cpu_seconds()
     process = subprocess.run(shlex.split(line), stdout=subprocess.PIPE, env=environment, check=False)
     cpu, wall = read_child_cpu_seconds() - cpu_before, time.monotonic() - started
-    if (
-        process.returncode == 2
-        or not process.stdout
-        or (verb not in ("validate", "simulate") and process.returncode > 1)
+    result = json.loads(process.stdout) if process.stdout and process.returncode != 2 else None
+    # A vacuous property leaves the verdict open, but the search has finished.
+    if result is None or (
+        verb not in ("validate", "simulate") and process.returncode > 1 and not result.get("vacuous")
     ):
         sys.exit(f"{line}: exit status {process.returncode}")
-    return TimedCheck(json.loads(process.stdout), cpu, wall)
+    return TimedCheck(result, cpu, wall)

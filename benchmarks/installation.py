@@ -18,7 +18,7 @@ from pathlib import Path
 from statistics import median
 
 ROOT = Path(__file__).parents[1]
-SCOPE = "--servers 2 --timeouts 1 --transactions 1 --epochs 1 --restarts 0 --engine native"
+SCOPE = "--servers 2 --timeouts 1 --transactions 1 --epochs 1 --restarts 0 --ghosts 0 --engine native"
 
 
 def measure(commit: str, *, tests: bool) -> float:

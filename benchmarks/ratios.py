@@ -23,7 +23,7 @@ from _timing import CURRENT_COMMAND, time_check
 MODELS = shlex.quote(str(Path(__file__).with_name("models")))
 NODES = f"{MODELS}/node_invariants.py --workers 1 --property"
 MESSAGES = f"{MODELS}/message_invariants.py --workers 1 --property"
-FIVE_SERVERS = "zab --servers 5 --no-liveness --workers 1"
+FIVE_SERVERS = "zab --servers 5 --timeouts 1 --epochs 2 --no-liveness --workers 1"
 UNTRIGGERED = f"{MODELS}/untriggered.py"
 NO_TRUNC = "failover --bug no-trunc --property UncommittedDiscarded --workers 1"
 PAXOS = f"{shlex.quote(str(Path(__file__).with_name('user_models')))}/actor_paxos.py --clients 3 --workers 1"
@@ -63,9 +63,9 @@ class Run(NamedTuple):
 
 
 def measure(command: str, arguments: str) -> Run:
-    """Run one check, which must hold unless it has a bug."""
+    """Run one check, which must find a violation exactly if it has a bug."""
     result, cpu, wall = time_check(arguments, command)
-    if result["verdict"] != ("violated" if "--bug" in arguments else "holds"):
+    if (result["verdict"] == "violated") != ("--bug" in arguments):
         sys.exit(f"{command} check {arguments}: {result['verdict']}")
     steps = len(result["counterexample"]["steps"]) if result.get("counterexample") else 0
     return Run(cpu, wall, result["peak_memory_bytes"], result["distinct_states"], steps)

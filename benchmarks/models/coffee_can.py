@@ -73,3 +73,9 @@ def type_ok(s: State) -> bool:
 def parity_kept(before: State, after: State) -> bool:
     """Keep the parity of the white beans."""
     return before.white % 2 == after.white % 2
+
+
+@model.final
+def one_bean(s: State) -> bool:
+    """End with a single bean."""
+    return s.black + s.white == 1

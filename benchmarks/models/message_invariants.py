@@ -90,3 +90,9 @@ def all_messages(s: State) -> bool:
 def one_field(s: State) -> bool:
     """Bound the highest term that was won."""
     return s.won <= s.scope.terms
+
+
+@model.final
+def in_last_term(s: State) -> bool:
+    """End once the terms are used up."""
+    return all(term == s.scope.terms for term in s.terms.values())

@@ -74,3 +74,9 @@ def all_pairs(s: State) -> bool:
 def total(s: State) -> bool:
     """Bound the sum of the terms. This cannot be split, and misses in every state."""
     return sum(s.terms.values()) <= MAX_TERM * len(s.terms)
+
+
+@model.final
+def in_last_term(s: State) -> bool:
+    """End once the terms are used up."""
+    return all(term == MAX_TERM for term in s.terms.values())

@@ -62,3 +62,9 @@ def turn(s: State, dial: int) -> None:
 def in_order(s: State) -> bool:
     """Turn no dial before the last tick."""
     return s.is_over or all(position == 0 for position in s.dials.values())
+
+
+@model.final
+def is_over(s: State) -> bool:
+    """End after the last tick."""
+    return s.is_over

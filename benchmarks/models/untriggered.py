@@ -1,4 +1,4 @@
-"""A large state space whose only liveness property is never triggered."""
+"""A large state space whose only liveness property is never triggered, so that its check is incomplete."""
 
 from __future__ import annotations
 
@@ -56,3 +56,9 @@ def is_in_range(state: State) -> bool:
 def is_reset_after_overflow(state: State) -> bool:
     """The first dial returns to zero."""
     return state.dials[0].position == 0
+
+
+@model.final
+def is_turned(state: State) -> bool:
+    """The first dial has reached its last position."""
+    return state.dials[0].position == LAST_POSITION

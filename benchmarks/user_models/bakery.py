@@ -153,3 +153,9 @@ def tie_is_broken(s: State, a: int, b: int) -> bool:
 @model.variant("no-flag", "a process does not wait for one that is choosing", caught_by=("lowest_ticket_first",))
 def no_flag(scope: Scope) -> Scope:
     return replace(scope, no_flag=True)
+
+
+@model.final
+def never_stops(s: State) -> bool:
+    """Only the bound on the tickets ends a run."""
+    return False

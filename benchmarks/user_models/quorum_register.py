@@ -166,3 +166,9 @@ def reads_a_write(s: State, c: int) -> bool:
 @model.variant("no-write-back", "a read returns before its tag is stored", caught_by=("completed_on_majority",))
 def no_write_back(scope: Scope) -> Scope:
     return replace(scope, no_write_back=True)
+
+
+@model.final
+def all_idle(s: State) -> bool:
+    """A run ends only between operations."""
+    return all(client.phase == "idle" for client in s.clients.values())

@@ -16,7 +16,7 @@ from zabcheck.checker.evaluation.assertion_log import explain_discarded
 from zabcheck.checker.result import Remark, RemarkKind, append_remarks, format_names
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.query import Query
@@ -94,19 +94,19 @@ def _list_warnings(result: CheckResult) -> Iterator[str]:
 
 
 def _list_important_vacuous(query: Query, result: CheckResult) -> tuple[str, ...]:
-    """Return the vacuous properties that the question is about. Without guarantees, it is about all of them."""
-    model = query.model
-    important = (
-        query.options.properties
-        or model.list_guarantees()
-        or model.properties.keys() - model.unused_properties
-    )
-    return tuple(
-        name
-        for name, outcome in result.properties.items()
-        if outcome.vacuous
-        and (name in important or (name in model.properties and model.properties[name].idle))
-    )
+    """Return the vacuous properties that the question is about."""
+    important = {*(query.options.properties or _list_main_properties(query.model))}
+    important.update(prop.name for prop in query.model.properties.values() if prop.idle)
+    return tuple(name for name, outcome in result.properties.items() if outcome.vacuous and name in important)
+
+
+def _list_main_properties(model: Model[Any]) -> Iterable[str]:
+    """Return the guarantees, and what a user has added to a shipped model. Without guarantees, all properties count."""
+    if not (guarantees := model.list_guarantees()):
+        return model.properties.keys() - model.unused_properties
+    has_shipped_guarantees = any(p.is_shipped for p in model.properties.values() if p.name in guarantees)
+    added = (p.name for p in model.properties.values() if has_shipped_guarantees and not p.is_shipped)
+    return (*guarantees, *added)
 
 
 def _explain_vacuous(model: Model[Any], result: CheckResult) -> Iterator[StopReason]:

@@ -118,8 +118,8 @@ SECTIONS = {
             check.CheckResult,
             keys.CHECK_RESULT,
             "The command [adds some keys](json.md#check-and-simulate). Other pages explain "
-            "[caveats](results.md#caveats), [vacuous passes](results.md#vacuous-passes), the warning on "
-            "[copying](modeling.md#shared-objects) and the [cross-check](modeling.md#the-cross-check). "
+            "[caveats](results.md#caveats), [what a pass needs](results.md#what-a-pass-needs), "
+            "[shared objects](modeling.md#shared-objects) and the [cross-check](modeling.md#the-cross-check). "
             "`not_covered` repeats the warning that a release fails in other bounds.",
         ),
         Table(
