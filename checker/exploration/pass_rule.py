@@ -51,7 +51,7 @@ def require_evidence(query: Query, result: CheckResult, run: Callable[[Query], C
     doubts = list(_list_flaws(result))
     if not query.is_part:
         result = replace(result, vacuous=_list_important_vacuous(query, result))
-        doubts += (*_explain_vacuous(query.model, result), *_explain_untested(result))
+        doubts += (*_explain_vacuous(query.model, result), *_explain_untested(query.model, result))
     if _may_have_undeclared_end(query, result):
         ends = run(_build_end_query(query, is_simulation=result.walks is not None))
         result = replace(result, seconds=result.seconds + ends.seconds)
@@ -122,8 +122,10 @@ def _explain_vacuous(model: Model[Any], result: CheckResult) -> Iterator[StopRea
             why, remedy = outcome.vacuity.reason, outcome.vacuity.remedy
         groups.setdefault((model.properties[name].idle or why, remedy), []).append(name)
     for (why, remedy), names in groups.items():
-        subject = f"{format_names(names, result.labels)} {'are' if names[1:] else 'is'}"
-        detail = f"{subject} vacuous because {why}"
+        first, *others = names
+        detail = f"{result.labels[first]} is vacuous because {why}"
+        if others:
+            detail += f"; so {'are' if others[1:] else 'is'} {format_names(others, result.labels)}"
         yield StopReason(StopCause.VACUOUS, properties=tuple(names), detail=detail, remedy=remedy)
 
 
@@ -139,7 +141,7 @@ def _merge_unmet_bounds(outcomes: list[PropertyResult]) -> dict[str, int | str]:
     return merged
 
 
-def _explain_untested(result: CheckResult) -> Iterator[StopReason]:
+def _explain_untested(model: Model[Any], result: CheckResult) -> Iterator[StopReason]:
     """Yield the doubts about properties that were left undecided, and about a check that tested nothing at all."""
     for name in result.undecided:
         outcome = result.properties[name]
@@ -151,7 +153,7 @@ def _explain_untested(result: CheckResult) -> Iterator[StopReason]:
         detail = f"{result.labels[name]} is undecided ({outcome.note})"
         yield StopReason(StopCause.VACUOUS, properties=(name,), detail=detail, remedy=remedy)
     if not (result.vacuous or any(map(_is_evidence, result.properties.values()))):
-        yield _explain_no_evidence(result)
+        yield _explain_no_evidence(model, result)
     elif result.walks and not result.walks.steps:
         yield NO_STEP
 
@@ -162,15 +164,16 @@ def _is_evidence(outcome: PropertyResult) -> bool:
     return outcome.status == "exercised" and not outcome.allows_any_end
 
 
-def _explain_no_evidence(result: CheckResult) -> StopReason:
-    """Return `NO_PROPERTY`, or what the model's own properties lack."""
-    for name, outcome in result.properties.items():
-        label = result.labels[name]
-        if outcome.vacuous:
+def _explain_no_evidence(model: Model[Any], result: CheckResult) -> StopReason:
+    """Return `NO_PROPERTY`, or why a property that the model does declare was not tested."""
+    for name, prop in model.properties.items():
+        label, outcome = result.labels[name], result.properties.get(name)
+        if outcome is None or outcome.status == "unchecked":
+            why = f"{label}: {'not selected' if outcome is None else outcome.note}"
+            remedy = f"select it with --property {label}"
+        elif outcome.vacuous:
             why, remedy = f"{label} is vacuous because {outcome.vacuity.reason}", outcome.vacuity.remedy
-        elif outcome.status == "unchecked":
-            why, remedy = f"{label}: {outcome.note}", f"select it with --property {label}"
-        elif outcome.kind == PropertyKind.GOAL.value:
+        elif prop.kind is PropertyKind.GOAL:
             why, remedy = f"the goal {label} was not reached", f"raise the bounds, or {NO_PROPERTY.remedy}"
         else:
             continue

@@ -46,7 +46,7 @@ def build_parser() -> CommandParser:
 def run(arguments: Sequence[str]) -> int:
     """Enumerate the reachable states and write the graph in the format that the output's suffix selects."""
     model, args = build_parser().parse_and_load_model(arguments)
-    query = build_query(model, args)
+    query = build_query(model, args, is_check=False)
     print_remarks(query, args)
     suffix = next((suffix for suffix in GRAPH_SUFFIXES if args.output.endswith(suffix)), None)
     if suffix is None:

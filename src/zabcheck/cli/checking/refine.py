@@ -69,7 +69,7 @@ def run(arguments: Sequence[str]) -> int:
 
     if model.base.name not in REFINEMENTS:
         return _check_declared_refinements(model, args, arguments)
-    query = build_query(model, args)
+    query = build_query(model, args, is_check=False)
     writer = ReportWriter(args)
     with show_progress(query, quiet=args.quiet) as listener:
         check = partial(_check_against_abstract_zab, query, args, listener)
