@@ -107,7 +107,12 @@ def test_table_names_each_module_once_and_only_existing_functions():
 @pytest.mark.parametrize("command", list_rows(CHECK))
 def test_quick_check_holds_and_executes_its_row(command, tmp_path):
     output = run_row(command, tmp_path, *command.split(), "--no-cache", "--workers", "1", "--json", "-")
-    assert json.loads(output)["verdict"] == "holds"
+    result = json.loads(output)
+    is_too_small = ("--servers 2" in command or "--crashes 0" in command) and "--property" not in command
+    assert (result["verdict"], bool(result["vacuous"])) == (
+        ("incomplete", True) if is_too_small else ("holds", False)
+    )
+    assert not any(caveat.startswith("Undecided") for caveat in result["caveats"])
 
 
 @pytest.mark.slow
