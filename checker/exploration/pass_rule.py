@@ -5,6 +5,7 @@ Every front end takes its verdict from `require_evidence`. A violation always st
 
 from __future__ import annotations
 
+import copy
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -47,14 +48,19 @@ def require_evidence(query: Query, result: CheckResult, run: Callable[[Query], C
     only if they leave no doubt.
     """
     if not (result.verdict == "holds" or result.has_finished_walks):
-        return append_remarks(result, *(Remark(RemarkKind.WARNING, text) for text in _list_warnings(result)))
-    doubts = list(_list_flaws(result))
+        return append_remarks(
+            result, *(Remark(RemarkKind.WARNING, text) for text in _list_warnings(query, result))
+        )
+    doubts = list(_list_flaws(query, result))
     if not query.is_part:
         result = replace(result, vacuous=_list_important_vacuous(query, result))
         doubts += (*_explain_vacuous(query.model, result), *_explain_untested(query.model, result))
     if _may_have_undeclared_end(query, result):
         ends = run(_build_end_query(query, is_simulation=result.walks is not None))
         result = replace(result, seconds=result.seconds + ends.seconds)
+        if ends.counterexample and ends.counterexample.property != DEADLOCK:
+            del ends.properties[DEADLOCK]
+            return ends  # a walk that seeks an end takes further steps
         if ends.counterexample:
             doubts.append(UNDECLARED_END)
             result = _add_end(result, ends)
@@ -78,18 +84,19 @@ def _withhold_pass(result: CheckResult, doubts: list[StopReason]) -> CheckResult
     )
 
 
-def _list_flaws(result: CheckResult) -> Iterator[StopReason]:
-    """Yield the signs that the searched model does not behave as its code reads."""
+def _list_flaws(query: Query, result: CheckResult) -> Iterator[StopReason]:
+    """Yield the signs that the search was not of the model that the user means."""
+    if query.doubt:
+        yield StopReason(StopCause.OTHER, detail=query.doubt)
     if shared := result.copy_warning:
         detail = f"a shared object may change the verdict ({shared.where}: {shared.problem})"
         yield StopReason(StopCause.SHARED_OBJECT, detail=detail, remedy=shared.remedy)
     yield from explain_discarded(result.discarded_failures)
 
 
-def _list_warnings(result: CheckResult) -> Iterator[str]:
+def _list_warnings(query: Query, result: CheckResult) -> Iterator[str]:
     """Yield the flaws of a result that is no pass anyway. They may explain its violation, or hide another."""
-    if result.copy_warning:
-        yield str(result.copy_warning)
+    yield from (str(flaw) for flaw in (query.doubt, result.copy_warning) if flaw)
     yield from (doubt.with_remedy for doubt in explain_discarded(result.discarded_failures))
 
 
@@ -208,7 +215,7 @@ def _build_end_query(query: Query, *, is_simulation: bool) -> Query:
 
 def _add_end(result: CheckResult, ends: CheckResult) -> CheckResult:
     """Return ``result`` with the trace of ``ends``, and with the property that this trace refers to."""
-    properties = result.properties.copy()
+    properties = copy.copy(result.properties)
     properties[DEADLOCK] = replace(
         ends.properties[DEADLOCK], verdict="incomplete", note="the model declares no final states", where=""
     )

@@ -62,8 +62,8 @@ def list_lines(function):
     }
 
 
-def run_row(command, folder, *arguments):
-    """Return the output of ``python -m ARGUMENTS``, which must succeed and execute the functions of the row."""
+def run_row(command, folder, *arguments, status=0):
+    """Return the output of ``python -m ARGUMENTS``, which must exit with ``status`` and execute the row."""
     pytest.importorskip("coverage")
     report = folder / "coverage.json"
     script = f"import sys; sys.path.append({str(ROOT / 'benchmarks')!r})\n{MEASURE}"
@@ -74,7 +74,7 @@ def run_row(command, folder, *arguments):
         text=True,
         check=False,
     )
-    assert process.returncode == 0, process.stdout + process.stderr
+    assert process.returncode == status, process.stdout + process.stderr
     files = json.loads(report.read_text(encoding="utf-8"))
     is_executed = {
         function.name: not list_lines(function).isdisjoint(files[f"protocol/{module}"]["executed_lines"])
@@ -106,12 +106,10 @@ def test_table_names_each_module_once_and_only_existing_functions():
 @needs_core
 @pytest.mark.parametrize("command", list_rows(CHECK))
 def test_quick_check_holds_and_executes_its_row(command, tmp_path):
-    output = run_row(command, tmp_path, *command.split(), "--no-cache", "--workers", "1", "--json", "-")
-    result = json.loads(output)
     is_too_small = ("--servers 2" in command or "--crashes 0" in command) and "--property" not in command
-    assert (result["verdict"], bool(result["vacuous"])) == (
-        ("incomplete", True) if is_too_small else ("holds", False)
-    )
+    arguments = *command.split(), "--no-cache", "--workers", "1", "--json", "-"
+    result = json.loads(run_row(command, tmp_path, *arguments, status=3 if is_too_small else 0))
+    assert bool(result["vacuous"]) == is_too_small
     assert not any(caveat.startswith("Undecided") for caveat in result["caveats"])
 
 
