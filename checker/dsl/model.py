@@ -128,6 +128,8 @@ class Model(Generic[C]):
         """The predefined properties for which the user's code has no use, so that they may be vacuous."""
         self.spare_bounds_note = ""
         """Says in the model's terms that a liveness property holds only because of its ``spare_bounds``."""
+        self.may_end_anywhere = False
+        """Like a `final` that is always true, for a part of a check whose result must list no such property."""
         self.expects_unfired_transitions = False
         """If true, the result of a shipped model does not warn that most transitions never fired."""
         self.locate_violation: Callable[[Any, str, Collection[str]], Iterable[str]] = lambda *_: ()

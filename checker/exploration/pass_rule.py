@@ -195,7 +195,9 @@ def _may_have_undeclared_end(query: Query, result: CheckResult) -> bool:
     """
     properties = query.model.properties
     selected = {properties[name].kind for name in query.options.properties}
-    is_declared = any(prop.kind is PropertyKind.FINAL for prop in properties.values())
+    is_declared = query.model.may_end_anywhere or any(
+        prop.kind is PropertyKind.FINAL for prop in properties.values()
+    )
     return result.terminal_states > 0 and not is_declared and selected != {PropertyKind.GOAL}
 
 

@@ -27,7 +27,7 @@ RUNS = {
     "check unreached": f"check {ZAB} --witness TwoEpochsEstablished --engine interpreted",
     "check suite": "check --max-depth 1 --engine interpreted",
     "check composed": "check failover --compose --servers 2 --max-states 1 --engine interpreted",
-    "check suggests": "check failover --election coarse --discovery coarse --no-liveness --engine interpreted",
+    "check suggests": "check failover --election coarse --discovery coarse --no-liveness",
     "check own": "check two_phase_commit.py --variant hasty --engine interpreted",
     "check error": "check no-such-model",
     "check restart": "check restart --from lost-volume",

@@ -95,6 +95,7 @@ model.called("release")(describe_release)
 model.pass_remarks(lambda scope, _selected: warn_of_release(scope))
 model.variants = {name: replace(v, needs={}, caught_by=()) for name, v in zookeeper.variants.items()}
 model.properties |= {name: zookeeper.properties[name] for name in ("DecisionSupport", "OwnRound")}
+model.may_end_anywhere = True  # a run ends when the server decides
 leader_eligible = model.assertion("LeaderEligible")
 vote_allowed = model.assertion("VoteAllowed")
 
