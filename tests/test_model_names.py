@@ -146,13 +146,17 @@ def test_pytest_and_the_gate_refuse_the_name(file, path, request, capsys):
 
 
 @pytest.mark.slow
-def test_stored_results_mean_the_built_in_model(pytester):
+def test_stored_results_mean_the_built_in_model(pytester, capsys):
     check = "check two-phase-commit --variant hasty"
     assert main(shlex.split(f"{check} --json run.json --export run.itf.json --write-test test_it.py")) == 1
     assert main(shlex.split(f"{check} --max-depth 2 --checkpoint saved")) == 3
     write("two-phase-commit.py")
     assert main(shlex.split(check)) == 2
-    assert main(shlex.split(f"{check} --resume saved")) == 1
+    # A checkpoint does not say whose model it has, and the search of another model would start over.
+    assert main(shlex.split(f"{check} --resume saved")) == 2
+    dotted = check.replace("two-phase-commit", "zabcheck.model.examples.two_phase_commit")
+    assert main(shlex.split(f"{dotted} --resume saved --verbose")) == 1
+    assert "resumed saved" in capsys.readouterr().out
     assert main(["replay", "run.json"]) == 1
     assert main(["validate", "run.itf.json"]) == 1
     pytester.runpytest("test_it.py").assert_outcomes(passed=1)

@@ -24,7 +24,7 @@ CLIENT_PARAMETERS = ("client", "me")
 
 
 class BuiltInName(str):
-    """A model argument that is never ambiguous, because zabcheck has written it or a stored file decides the model."""
+    """A model argument that is never ambiguous, because zabcheck itself has written it."""
 
     __slots__ = ()
 

@@ -23,7 +23,6 @@ from zabcheck.cli.exit_status import CommandExit
 from zabcheck.cli.limits import run_phase
 from zabcheck.cli.output import open_stdout
 from zabcheck.model_loader import load_model, resolve_dotted_name
-from zabcheck.model_names import BuiltInName
 from zabcheck.option_parsing import REPORTING_OPTIONS
 
 if TYPE_CHECKING:
@@ -262,8 +261,6 @@ class CommandParser(argparse.ArgumentParser):
             self.parse(arguments)  # prints the help, or raises a more specific error
             self.error("the following arguments are required: MODEL")
         self._help_hint = f"see `{self.prog} {shlex.quote(word)} --help`"
-        if any(argument.partition("=")[0] == "--resume" for argument in arguments):
-            word = BuiltInName(word)  # a checkpoint of any other model is refused
         # A scope option may validate its value with the model's code.
         return run_phase(
             "loading the model", lambda: (loaded := load_model(word), self.parse_for_model(loaded, arguments))
