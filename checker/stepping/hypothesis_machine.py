@@ -5,17 +5,20 @@ Hypothesis is an optional dependency, and is imported only when a machine is bui
 
 from __future__ import annotations
 
-import sys
-import warnings
+from contextlib import nullcontext
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.model import DEADLOCK, has_user_code
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.assertion_log import describe_discarded
+from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.checker.evaluation.sharing import track_sharing
+from zabcheck.checker.exploration.pass_rule import UNDECLARED_END
 from zabcheck.checker.exploration.problem import Options
 from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS, Stepper
-from zabcheck.running_test import warn_running_test
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -23,6 +26,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
+    from zabcheck.checker.evaluation.selection import Selection
+    from zabcheck.checker.exploration.query import Query
 
 _STATE_CACHE_SIZE = 4096
 
@@ -37,9 +42,8 @@ def state_machine(
     """Return a `RuleBasedStateMachine` class that takes the steps of ``model`` in ``scope``.
 
     pytest and unittest collect ``state_machine(model).TestCase``. Its rule ``take`` draws an enabled transition
-    instance and its choices. The safety properties are checked after each step; a single run cannot decide goals or
-    liveness, so naming one gives a warning. So does checking no property, or an assertion that fails in a step that a
-    later guard disables.
+    instance and its choices. The safety properties are checked after each step. A run also fails at an undeclared end,
+    if an assertion fails in a step that a later guard disables, or if the copying of a shared object changes a result.
 
     Args:
         model: the model to run.
@@ -48,8 +52,8 @@ def state_machine(
         properties: the names of the properties to check; all if empty.
 
     Raises:
-        UsageError: Hypothesis is not installed, a name is unknown, the scope is invalid, or another module
-            shadows one of the model.
+        UsageError: Hypothesis is not installed, a name is unknown, the scope is invalid, another module shadows one
+            of the model, or the runs cannot check a named property, such as a goal, or any property.
     """
     try:
         from hypothesis import stateful  # noqa: PLC0415 - optional
@@ -59,20 +63,24 @@ def state_machine(
     from zabcheck.model_loader import load_model  # noqa: PLC0415 - a higher layer
 
     query = build_query(load_model(model), scope, Options(properties=tuple(properties)), variant)
-    stepper = Stepper(model, query.varied_scope, query.options.properties)
-    selection = stepper.evaluator.selection
-    checked = {prop.name for prop in selection.checked if prop.kind in SAFETY_KINDS}
-    for name in (name for name in query.options.properties if name not in checked):
-        reason = (
-            f"it {why}" if (why := selection.unchecked.get(name)) else "one run cannot decide it; use check()"
-        )
-        warnings.warn(f"selecting {query.labels[name]} has no effect, because {reason}", stacklevel=2)
-    if not (checked or query.options.properties):
-        warnings.warn(
-            "the machine checks no property, because none is about safety within these bounds", stacklevel=2
-        )
-    instances = selection.transitions
-    printed: set[str] = set()
+    selected = query.options.properties
+    _require_checked_properties(query, build_selection(model, query.varied_scope, selected))
+    declares_ends = any(prop.kind is PropertyKind.FINAL for prop in model.properties.values())
+    if not declares_ends:
+        model, selected = model.forbid_ends(), selected and (*selected, DEADLOCK)
+    with track_sharing(model) if has_user_code(model) else nullcontext():
+        stepper = Stepper(model, query.varied_scope, selected)
+    instances = stepper.evaluator.selection.transitions
+
+    @lru_cache(_STATE_CACHE_SIZE)
+    def list_doubts(state: State) -> list[str]:
+        """Return why a run through ``state`` cannot pass. Shrinking needs an answer that ignores earlier runs."""
+        discarded = stepper.evaluator.assertion_log.discarded
+        discarded.clear()
+        for instance in instances:
+            list(stepper.evaluator.successors(state, instance))
+        is_undeclared_end = not declares_ends and stepper.get_status(state, DEADLOCK).violated
+        return [*describe_discarded(discarded), *([UNDECLARED_END.with_remedy] if is_undeclared_end else [])]
 
     @lru_cache(_STATE_CACHE_SIZE)
     def group_successors(state: State) -> dict[Instance, dict[str, State]]:
@@ -110,18 +118,12 @@ def state_machine(
 
         @stateful.invariant()
         def properties_hold(self) -> None:
-            """Fail if the current state or the last step violates a property."""
-            if violations := [
-                str(status) for status in stepper.evaluate_properties(self.state) if status.violated
-            ]:
+            """Fail if the current state or the last step violates a property, or leaves a doubt."""
+            false = [status for status in stepper.evaluate_properties(self.state) if status.violated]
+            if violations := [str(each) for each in false if declares_ends or each.prop.name != DEADLOCK]:
                 raise AssertionError("; ".join(violations))
-
-        def teardown(self) -> None:
-            """Warn of assertions that failed in disabled steps. `warnings.warn` would fail under ``-W error``."""
-            for text in describe_discarded(stepper.evaluator.assertion_log.discarded):
-                if not warn_running_test(text) and text not in printed:
-                    printed.add(text)
-                    sys.stderr.write(f"zabcheck: warning: {text}\n")
+            if doubts := list_doubts(self.state):
+                raise AssertionError(f"inconclusive: {'; '.join(doubts)}")
 
     if len(stepper.initial) > 1:
 
@@ -131,3 +133,18 @@ def state_machine(
         initialize = stateful.initialize(root=st.sampled_from(range(len(stepper.initial))))
         Machine.begin = initialize(begin)
     return Machine
+
+
+def _require_checked_properties(query: Query, selection: Selection) -> None:
+    """Raise `UsageError` unless single runs can check each named property, and at least one."""
+    checked = {prop.name for prop in selection.checked if prop.kind in SAFETY_KINDS}
+    for name in query.options.properties:
+        if why := selection.unchecked.get(name):
+            raise UsageError(f"the machine cannot check {query.labels[name]}, because it {why}")
+        if name not in checked:
+            raise UsageError(f"one run cannot decide {query.labels[name]}", hint="use check()")
+    if not checked:
+        raise UsageError(
+            "the machine checks no property, because none is about safety within these bounds",
+            hint="declare one with `@model.invariant()`, or use check()",
+        )

@@ -65,12 +65,10 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case, resolve: PathR
             "time": f"{case.seconds:.3f}",
         },
     )
-    if case.table_status in _ELEMENT_BY_STATUS:
-        problem = ET.SubElement(
-            child, _ELEMENT_BY_STATUS[case.table_status], message=sanitize_text(case.message)
-        )
-        if case.table_status != "skipped":
-            problem.set("type", case.table_status)
+    if case.status in _ELEMENT_BY_STATUS:
+        problem = ET.SubElement(child, _ELEMENT_BY_STATUS[case.status], message=sanitize_text(case.message))
+        if case.status != "skipped":
+            problem.set("type", case.status)
             problem.text = sanitize_text(case.details)
     if case.diagram_path:
         attachment = resolve(Location(case.diagram_path))
@@ -86,7 +84,7 @@ def _summarize_cases(cases: Sequence[Case]) -> dict[str, str]:
     """Return the count and time attributes of a ``<testsuite>`` element."""
 
     def count_cases(*statuses: str) -> str:
-        return str(sum(case.table_status in statuses for case in cases))
+        return str(sum(case.status in statuses for case in cases))
 
     return {
         "tests": str(len(cases)),

@@ -70,7 +70,7 @@ def _group_table_rows(suite: Suite) -> Iterator[tuple[str, list[str], str]]:
     for status, label in _STATUS_LABELS.items():
         rows: dict[object, tuple[str, list[str], str]] = {}
         for index, case in enumerate(suite.cases):
-            if case.table_status == status:
+            if case.status == status:
                 group_key = case.message if status == "skipped" or not case.message else index
                 mark = "!" if status == "passed" and not case.is_exercised else label
                 rows.setdefault(group_key, (mark, [], case.message))[1].append(case.title)

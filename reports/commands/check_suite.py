@@ -46,7 +46,11 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         remedy = wrap_sentences(map(str, describe_remedy(result)))
         run = _describe_trace(result.undecided_run) if result.undecided_run else []
         details = join_paragraphs(remedy, run, _describe_remarks(result), command=command)
-        cases.append(Case("search", "undecided", result.reason, details))
+        doubted = result.doubts[0].properties if result.doubts else ()
+        lines = [result.copy_warning.where] if result.copy_warning else []
+        lines += [result.properties[name].where for name in doubted if name in result.properties]
+        locations = tuple(location for line in lines for location in parse_location(line))
+        cases.append(Case("search", "undecided", result.reason, details, locations))
     remarks = () if result.verdict == "violated" else list_context(result)
     return Suite(
         title,

@@ -62,13 +62,13 @@ class GateResult:
     cached: bool = False
     seconds: float = 0.0
     evidence: Mapping[str, str] = field(default_factory=dict)  # file contents by name
-    vacuous: Sequence[str] = ()  # names of the properties that hold vacuously
+    vacuous: Sequence[str] = ()  # see `CheckResult.vacuous`
     undecided: Sequence[str] = ()  # see `CheckResult.undecided`
     caveats: Sequence[str] = ()  # as the check's JSON report has them
     counted_caveats: Sequence[str] = ()  # those on the properties of features that are switched off
     inapplicable: str = ""  # the count of those properties, in words
     bounds: Mapping[str, Any] = field(default_factory=dict)
-    hint: str = ""  # how to fix a check that could not run
+    hint: str = ""  # how to settle a check that is inconclusive or could not run
     explanation: str = ""  # of a violation, an outage or an exception in a model
     command: str = ""  # reproduces that from the gate file's directory
     search: str = ""  # the command that searches the shrunk options of a failed walk
@@ -84,13 +84,9 @@ class GateResult:
     locations: Mapping[str, Sequence[tuple[str, int]]] = field(default_factory=dict)
 
     @property
-    def model_warnings(self) -> tuple[str, ...]:
-        return tuple(filter(None, (self.warning, self.merging_warning)))
-
-    @property
     def all_caveats(self) -> tuple[Caveat, ...]:
         """The `caveats`, after the warnings that a check can print even if it ends without a result."""
-        warnings = (Caveat("Warning", text) for text in self.model_warnings)
+        warnings = (Caveat("Warning", text) for text in (self.warning, self.merging_warning) if text)
         return tuple(dict.fromkeys((*warnings, *map(Caveat.parse, self.caveats))))
 
     @property
@@ -115,12 +111,8 @@ class GateResult:
 
     @property
     def caveat(self) -> str:
-        """The suffix that names the vacuous and undecided properties, or a recording's unchecked guarantees.
-
-        For a pass, it also points to any warning.
-        """
-        groups = {"vacuous": self.vacuous, "undecided": self.undecided, "unchecked": self.unchecked}
-        notes = [f"{word}: {format_names(names, self.labels)}" for word, names in groups.items() if names]
+        """The suffix that names a recording's unchecked guarantees. For a pass, it also points to any warning."""
+        notes = [f"unchecked: {format_names(self.unchecked, self.labels)}"] if self.unchecked else []
         if self.status == "passed" and self.warnings:
             notes.append("with a warning")
         return "".join(f" ({note})" for note in notes)
@@ -195,8 +187,6 @@ def summarize_gate(
     """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
     passed = [entry.result for entry in entries if entry.result.status == "passed"]
     weak_passes = {
-        "vacuous": sum(bool(result.vacuous) for result in passed),
-        "with undecided properties": sum(bool(result.undecided) for result in passed),
         "with unchecked guarantees": sum(bool(result.unchecked) for result in passed),
         "with a warning": sum(bool(result.warnings) for result in passed),
     }

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 TINY = 'model = "zab"\nservers = 2\ntimeouts = 0\ntransactions = 1\nepochs = 1\nrestarts = 0\n'
-PASSES = f'[[check]]\n{TINY}expect = "holds"\n'
-FAILS = f'[[check]]\n{TINY}expect = "violated by P1s"\n'
+PASSES = f'[[check]]\n{TINY}property = "Integrity"\nexpect = "holds"\n'
+FAILS = f'[[check]]\n{TINY}expect = "violated by Integrity"\n'
 
 
 @pytest.fixture(autouse=True)

@@ -11,7 +11,7 @@ import pytest
 import zabcheck
 from tests.traces.restart.ensembles import Server, write_ensemble
 from tests.traces.restart.test_search import ALL, SOME
-from zabcheck.checker import Options, state_machine
+from zabcheck.checker import Options, UsageError, state_machine
 from zabcheck.cli.main import main
 from zabcheck.model_loader import load_model
 from zabcheck.testing.recording_fixture import RecordingFixture
@@ -86,19 +86,17 @@ def list_sarif_warnings():
     return [(each["ruleId"], each["message"]["text"]) for each in results if each["level"] == "warning"]
 
 
-def test_fail_on_vacuous_applies_to_walks(capsys):
+def test_walks_with_an_undecided_or_vacuous_property_do_not_pass(capsys):
     selections = '"positive"', '"decides"', '["positive", "decision"]', '"agreement"'
     tables = WALKS.format(", ".join(selections))
     status, cells = run_gate(tables, capsys)
-    assert (status, {cell["status"] for cell in cells}) == (0, {"passed"})
-    status, strict = run_gate(f"fail-on-vacuous = true\n{tables}", capsys)
-    assert [(cell["status"], cell["undecided"], cell["vacuous"]) for cell in strict] == [
+    assert status == 3
+    assert [(cell["status"], cell["undecided"], cell["vacuous"]) for cell in cells] == [
         ("passed", [], []),
         ("undecided", ["decides"], []),
         ("undecided", ["decision"], []),
-        ("failed", [], ["agreement"]),
+        ("undecided", [], ["agreement"]),
     ]
-    assert (status, [cell["caveats"] for cell in strict]) == (1, [cell["caveats"] for cell in cells])
 
 
 def test_a_pass_names_an_unchecked_property(capsys, zabcheck, request):
@@ -207,15 +205,15 @@ def test_selecting_a_property_does_not_move_a_schedule_or_a_walk_to_other_bounds
 def test_a_selected_property_that_is_not_checked_does_not_pass(capsys):
     Path("widened.py").write_text(WIDENED)
     table = '[[check]]\nmodel = "widened.py"\nvariant = "lean"\nnodes = 3\nexpect = "holds"\n'
-    text = f'fail-on-vacuous = true\n{table}property = [["P", "Q"]]\n{table}no-liveness = true\n'
+    text = f'{table}property = [["P", "Q"]]\n{table}no-liveness = true\n'
     assert [(cell["status"], cell["undecided"]) for cell in run_gate(text, capsys)[1]] == [
         ("undecided", ["Q"]),
-        ("failed", []),
+        ("undecided", []),
     ]
     model = load_model("widened.py")
-    with pytest.warns(UserWarning, match="selecting Q has no effect, because it needs --ghosts 1"):
+    with pytest.raises(UsageError, match="cannot check Q, because it needs --ghosts 1"):
         state_machine(model, properties=["Q"], variant="lean")
-    with pytest.warns(UserWarning, match="checks no property"):
+    with pytest.raises(UsageError, match="checks no property"):
         state_machine(model, variant="lean")
 
 
@@ -252,7 +250,7 @@ def test_the_doubts_of_a_restart_and_the_vacuous_properties_of_a_composition_are
     assert [name for name in vacuous if composed.labels[name] not in named] == []
 
 
-def test_walks_in_which_no_client_takes_the_lock_fail_on_vacuous(capsys):
+def test_walks_in_which_no_client_takes_the_lock_do_not_pass(capsys):
     Path("client.py").write_text(
         "from zabcheck.testing import exclusive\n"
         "def work(client, me):\n"
@@ -260,6 +258,6 @@ def test_walks_in_which_no_client_takes_the_lock_fail_on_vacuous(capsys):
         "        with exclusive('the printer'):\n"
         "            pass\n"
     )
-    text = 'fail-on-vacuous = true\n[[simulate]]\nmodel = "client.py"\nwalks = 5\n'
+    text = '[[simulate]]\nmodel = "client.py"\nwalks = 5\n'
     status, (cell,) = run_gate(text, capsys)
-    assert (status, "MutualExclusion" in cell["vacuous"]) == (1, True)
+    assert (status, "MutualExclusion" in cell["vacuous"]) == (3, True)

@@ -45,8 +45,8 @@ def list_names(folder: Path) -> set[str]:
 
 
 def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixture[str], golden) -> None:
-    text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "holds"\n'
-    text += f'[[check]]\n{TINY}expect = "violated by P1s"\n'
+    text = HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}property = "Integrity"\nexpect = "holds"\n'
+    text += f'[[check]]\n{TINY}expect = "violated by Integrity"\n'
     status, (violated, passed, held) = run_gate(text, "--junit", "gate.xml")
     assert status == 1
     assert passed["evidence"] is None
@@ -140,7 +140,7 @@ def test_rejected_recording_exports_its_events(capsys: pytest.CaptureFixture[str
 def test_index_page_is_accessible_and_links_to_checks(
     page: Page, tmp_path: Path, scheme: Any, width: int
 ) -> None:
-    run_gate(HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "violated by P1s"\n')
+    run_gate(HASTY.format(MODEL, "holds") + f'[[check]]\n{TINY}expect = "violated by Integrity"\n')
     page.tab.emulate_media(color_scheme=scheme)
     page.tab.set_viewport_size({"width": width, "height": 800})
     tab = page.open((tmp_path / "ci/zabcheck-evidence/index.html").as_uri())

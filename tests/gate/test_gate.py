@@ -54,7 +54,7 @@ def list_statuses(document: dict[str, Any]) -> list[str]:
         ),
         pytest.param(
             [
-                f'[[check]]\n{TINY}expect = "holds"',
+                f'[[check]]\n{TINY}property = "Integrity"\nexpect = "holds"',
                 f'[[check]]\n{TINY}expect = "reaches LeaderInBroadcast"',
                 '[[check]]\nmodel = "zookeeper"\nbug = "ZOOKEEPER-1419"\nexpect = "violated by VoteOrder"',
                 f'[[validate]]\nrecordings = "{RECORDING}"\nexpect = "conforms"',
@@ -71,26 +71,18 @@ def test_passes_when_every_check_meets_its_expectation(tmp_path: Path, tables: l
 
 @pytest.mark.slow
 def test_fails_when_expected_violation_is_not_found(tmp_path: Path) -> None:
-    status, document = run_gate(tmp_path, f'[[check]]\n{TINY}expect = "violated by P1s"\n')
+    status, document = run_gate(tmp_path, f'[[check]]\n{TINY}expect = "violated by Integrity"\n')
     assert (status, list_statuses(document)) == (1, ["failed"])
-    assert document["cells"][0]["reason"] == "P1s holds"
+    assert document["cells"][0]["reason"] == "Integrity holds"
 
 
 @pytest.mark.slow
-@pytest.mark.long_except("default")
-@pytest.mark.parametrize(
-    ("setting", "statuses"),
-    [("", ["passed", "passed"]), ("fail-on-vacuous = true\n", ["failed", "passed"])],
-    ids=["default", "fail-on-vacuous"],
-)
-def test_vacuous_pass_fails_only_with_the_setting(tmp_path, setting, statuses):
+def test_a_vacuous_check_is_inconclusive(tmp_path):
     """One epoch cannot exercise P1s."""
-    text = (
-        f'{setting}[[check]]\n{TINY}property = "P1s"\nexpect = "holds"\n[[check]]\n{SMALL}expect = "holds"\n'
-    )
+    text = f'[[check]]\n{TINY}property = "P1s"\nexpect = "holds"\n[[check]]\n{SMALL}expect = "holds"\n'
     for _ in ("computed", "cached"):
         status, document = run_gate(tmp_path, text)
-        assert (status, list_statuses(document)) == (int("failed" in statuses), statuses)
+        assert (status, list_statuses(document)) == (3, ["undecided", "passed"])
         assert [check["vacuous"] for check in document["cells"]] == [["P1s"], []]
 
 
@@ -146,8 +138,6 @@ INVALID_FILES = {
     "unclosed string": (f'{ZAB}expect = """holds\n', "3: "),
     "unknown top-level key": ("\nevidnce = 1\n[[check]]\n", "2: "),
     "empty file": ("", "1: "),
-    "string for a setting": (f'\nfail-on-vacuous = "yes"\n{ZAB}{HOLDS}', "2: fail-on-vacuous: "),
-    "setting inside a table": (f"{ZAB}fail-on-vacuous = true\n{HOLDS}", "3: fail-on-vacuous: "),
 }
 
 
@@ -168,7 +158,7 @@ def test_second_run_is_cached_and_writes_identical_reports(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], golden
 ) -> None:
     text = (
-        f'[[check]]\n{TINY}expect = "holds"\n'
+        f'[[check]]\n{TINY}property = "Integrity"\nexpect = "holds"\n'
         '[[check]]\nmodel = "two-phase-commit"\nvariant = "hasty"\nexpect = "violated by consistent"\n'
     )
     (tmp_path / "zabcheck.toml").write_text(text, encoding="utf-8")
@@ -210,7 +200,7 @@ def test_paths_are_relative_to_the_file(tmp_path: Path) -> None:
 def test_worker_count_is_not_part_of_cache_key(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], golden
 ) -> None:
-    text = f'[[check]]\n{TINY}workers = [1, 2]\nexpect = "holds"\n'
+    text = f'[[check]]\n{TINY}property = "Integrity"\nworkers = [1, 2]\nexpect = "holds"\n'
     assert run_gate(tmp_path, text, "--jobs", "1")[0] == 0
     assert main(["gate", str(tmp_path / "zabcheck.toml")]) == 0
     golden(capsys.readouterr().out)
@@ -241,7 +231,7 @@ def test_violation_of_other_property_does_not_meet_expectation() -> None:
 LONG_OPTIONS = "--servers 2 --timeouts 0 --transactions 1 --epochs 1 --restarts 0"
 EVERY_STATUS = (
     f'[[check]]\n{TINY}expect = "reaches LeaderInBroadcast"\n'
-    f'[[check]]\n{TINY}expect = "violated by P1s"\n'
+    f'[[check]]\n{TINY}expect = "violated by Integrity"\n'
     f'[[check]]\n{TINY}max-depth = 2\nexpect = "holds"\n'
     '[[check]]\nmodel = "missing.py"\nexpect = "holds"\n'
 )
@@ -264,11 +254,11 @@ def test_merged_log_has_each_result_once_and_unwrapped_commands(tmp_path, monkey
     )
     log = process.stdout
     assert process.returncode == 2, log
-    for result in ("LeaderInBroadcast is reached", "P1s holds", "inconclusive:", "error:", *"✓✗?!"):
+    for result in ("LeaderInBroadcast is reached", "Integrity holds", "inconclusive:", "error:", *"✓✗?!"):
         assert log.count(result) == 1, (result, log)
     assert re.findall(r"^  Rerun: +(.*)", log, re.MULTILINE) == [
         "zabcheck check missing.py",
-        f"zabcheck check zab {LONG_OPTIONS} --property P1s",
+        f"zabcheck check zab {LONG_OPTIONS} --property Integrity",
         f"zabcheck check zab {LONG_OPTIONS} --max-depth 2",
     ]
     golden(log)

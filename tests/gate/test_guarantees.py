@@ -39,7 +39,7 @@ def project(tmp_path, monkeypatch):
 
 
 def run_gate(recording, expect, *options):
-    text = f'fail-on-vacuous = true\n[[validate]]\nrecordings = "{recording}"\nexpect = "{expect}"\n'
+    text = f'[[validate]]\nrecordings = "{recording}"\nexpect = "{expect}"\n'
     Path("zabcheck.toml").write_text(text, encoding="utf-8")
     status = main(["gate", "--json", "gate.json", "--junit", "gate.xml", *options])
     (cell,) = json.loads(Path("gate.json").read_bytes())["cells"]

@@ -48,6 +48,8 @@ def small(s):
 @model.invariant()
 def idle(s):
     return s.limit > 0
+
+model.final(lambda s: s.count == s.limit)
 """
 STEP = '{"action": "increment"}\n'
 FILES = {
@@ -114,7 +116,7 @@ def run_gate(checkout, text, *options, directory="."):
 @pytest.mark.parametrize("stride", [5, 1], ids=["model, table and recording", "all"])
 def test_every_report_points_at_the_model_or_recording(checkout, stride):
     tables = dict(list(TABLES.items())[::stride])
-    text = "fail-on-vacuous = true\n" + "\n".join(tables)
+    text = "\n".join(tables)
     starts = [f"ci/gate.toml:{n}" for n, line in enumerate(text.splitlines(), 1) if line.startswith("[[")]
     expected = [
         start if place == TABLE else place for start, place in zip(starts, tables.values(), strict=True)
@@ -193,8 +195,7 @@ def test_reports_say_what_the_passes_do_not_cover(checkout):
     )
     run_gate(checkout, text, "--junit", "out.xml", "--markdown", "out.md")
     for report in (read_junit(checkout).findtext(".//system-out"), (checkout / "out.md").read_text()):
-        deadlocks, liveness, history = re.findall(r"(?m)^Not covered: (.*)", report)
-        assert deadlocks.startswith("deadlocks (1 state has no successor, possibly because of a bound")
+        liveness, history = re.findall(r"(?m)^Not covered: (.*)", report)
         assert re.fullmatch(
             r"liveness beyond the bounds.*\(check .*--limit 1.*, check .*--limit 2.*\)", liveness
         )

@@ -33,6 +33,7 @@ busy = Path(__file__).with_name("busy")
 busy.touch(exist_ok=False)
 atexit.register(busy.unlink)
 {COUNTER}
+model.final(lambda s: s.n == s.scope.most)
 """
 
 # A model that finishes only if two checks load it at the same time.
@@ -46,6 +47,7 @@ here = Path(__file__).parent
 wait_until = runpy.run_path({waiting.__file__!r})["wait_until"]
 wait_until(lambda: len(list(here.glob("*.here"))) >= 2, "both checks are running")
 {COUNTER}
+model.final(lambda s: s.n == s.scope.most)
 """
 
 
@@ -195,7 +197,10 @@ def test_rejects_check_that_needs_more_memory_than_gate(
     golden(capsys.readouterr().err)
 
 
-WIDE = '[[check]]\nmodel = "zab"\nservers = 3\ntransactions = 2\nepochs = 2\ntimeouts = 2\nexpect = "holds"\n'
+WIDE = (
+    '[[check]]\nmodel = "zab"\nservers = 3\ntransactions = 2\nepochs = 2\ntimeouts = 2\n'
+    'property = "P1s"\nexpect = "holds"\n'
+)
 
 
 @pytest.mark.slow

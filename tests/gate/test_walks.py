@@ -111,7 +111,7 @@ def test_an_expected_violation_must_be_found() -> None:
         pytest.param(
             'walks = 5\nproperty = "all_committed"', "no safety or liveness property", marks=pytest.mark.long
         ),
-        ("walks = 5\nlength = 1", "took no step"),
+        ("walks = 5\nlength = 1", "consistent is vacuous"),
     ],
 )
 def test_stopped_walks_and_walks_without_a_property_are_undecided(lines: str, reason: str) -> None:
@@ -121,11 +121,11 @@ def test_stopped_walks_and_walks_without_a_property_are_undecided(lines: str, re
 
 
 @pytest.mark.slow
-def test_unconfirmed_walks_of_the_default_model_pass_and_are_reported(
+def test_unconfirmed_walks_of_the_default_model_are_inconclusive_and_reported(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     status, (cell,) = run_gate("[[simulate]]\nwalks = 2\nlength = 3\nservers = 3\n", "--markdown", "gate.md")
-    assert (status, cell["bounds"]) == (0, {"servers": 3, "release": "fixed"})
+    assert (status, "Recovery" in cell["undecided"]) == (3, True)
     for report in (str(cell["not_covered"]), capsys.readouterr().out, Path("gate.md").read_text("utf-8")):
         assert "2 unconfirmed walks" in report
 

@@ -140,9 +140,10 @@ BLOCKED = STEPS[::-1]
 
 
 @pytest.mark.slow
-def test_a_blocked_schedule_searches_by_default_only_for_violates(check_model):
+def test_a_blocked_schedule_searches_by_default(check_model):
     schedule = check_model(two_phase_commit, variant="hasty").along(*BLOCKED)
-    schedule.keeps("consistent")
+    with pytest.raises(FAILED, match=r"actual: .* violates consistent"):
+        schedule.keeps("consistent")
     schedule.violates("consistent")
 
 

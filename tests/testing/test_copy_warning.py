@@ -1,4 +1,4 @@
-"""Every interface shows the warning on a model that relies on copying, and keeps the model's verdict."""
+"""Every interface names the shared object of a model that relies on copying, and keeps a violation."""
 
 from __future__ import annotations
 
@@ -62,11 +62,11 @@ WARNING = "shares.py:24: 'a' and 'b' are the same object, and write() modifies i
 VALIDATE = ["validate", "steps.jsonl", "--model", "shares.py"]
 # The command, its verdict and its exit status.
 COMMANDS = [
-    (["check", "shares.py"], "holds", 0),
+    (["check", "shares.py"], "incomplete", 3),
     (["check", "shares.py", "--limit", "1"], "violated", 1),
-    (["check", "shares.py", "--limit", "2..3"], "holds", 0),
+    (["check", "shares.py", "--limit", "2..3"], "incomplete", 3),
     (["simulate", "shares.py", "--walks", "20"], "incomplete", 3),
-    (["refine", "shares.py"], "holds", 0),
+    (["refine", "shares.py"], "incomplete", 3),
     (VALIDATE, "conforms", 0),
     ([*VALIDATE, "--limit", "1"], "violates", 1),
 ]
@@ -87,11 +87,12 @@ def count_warnings(text):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("command", "verdict", "status"), COMMANDS)
-def test_command_prints_the_warning_once_at_each_verbosity(capsys, command, verdict, status):
-    for options, counts in (([], (1, 0)), (["--verbose"], (1, 0)), (["--quiet"], (0, 1))):
+def test_command_names_the_shared_object_at_each_verbosity(capsys, command, verdict, status):
+    for options in ([], ["--verbose"], ["--quiet"]):
         assert main([*command, *options]) == status
         out, err = capsys.readouterr()
-        assert (count_warnings(out), count_warnings(err)) == counts
+        is_count_only = "2..3" in command and options == ["--quiet"]
+        assert count_warnings(out + err) >= 1 or is_count_only
     assert out.startswith(f"{verdict}: ")
     assert out.count("\n") == 1
 
@@ -127,8 +128,15 @@ def run_with_ci_reports(command, capsys):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [["check", "shares.py"], VALIDATE])
-@pytest.mark.parametrize(("limit", "expected"), [("2", 0), ("1", 1)])
+@pytest.mark.parametrize(
+    ("command", "limit", "expected"),
+    [
+        (["check", "shares.py"], "2", 3),
+        (["check", "shares.py"], "1", 1),
+        (VALIDATE, "2", 0),
+        (VALIDATE, "1", 1),
+    ],
+)
 def test_ci_reports_locate_the_warning(capsys, command, limit, expected):
     status, _, [location] = run_with_ci_reports([*command, "--limit", limit], capsys)
     assert (status, location["region"]["startLine"]) == (expected, 24)
@@ -142,23 +150,30 @@ def test_gate_shows_the_warning_in_every_run(capsys):
         '[[validate]]\nrecordings = "steps.jsonl"\nmodel = "shares.py"\nexpect = "conforms"\n'
     )
     status, out, locations = run_with_ci_reports(["gate", "--json", "gate.json"], capsys)
-    assert (status, count_warnings(out), len(locations)) == (1, 1, 1)
-    assert out.count("[1]") == 3 + 1  # each check refers to the one warning
+    assert (status, count_warnings(out), len(locations)) == (
+        1,
+        2,
+        2,
+    )  # the reason of one check, and the warning of two
+    assert out.count("[1]") == 2 + 1
     cells = json.loads(Path("gate.json").read_text())["cells"]
     assert [count_warnings(*cell["assumptions"]) for cell in cells] == [1, 1, 1]
     assert main(["gate", "--quiet"]) == 1
     out, err = capsys.readouterr()
-    assert (out, count_warnings(err)) == ("gate failed: 1 failed, 2 passed (2 with a warning)\n", 1)
+    assert (out, count_warnings(err)) == (
+        "gate failed: 1 failed, 1 inconclusive, 1 passed (1 with a warning)\n",
+        1,
+    )
 
 
 @pytest.mark.slow
-def test_result_replays_and_a_repeated_search_warns(capsys):
+def test_result_replays_and_a_repeated_search_is_inconclusive(capsys):
     assert main(["check", "shares.py", "--limit", "1", "--json", "result.json"]) == 1
     assert main(["replay", "result.json", "--model", "shares.py"]) == 1
     Path("shares.py").write_text(SOURCE.replace("<= s.scope.limit", "<= 1 + s.scope.limit"))
     capsys.readouterr()
-    assert main(["replay", "result.json", "--model", "shares.py", "--quiet"]) == 0
-    assert count_warnings(capsys.readouterr().err) == 1
+    assert main(["replay", "result.json", "--model", "shares.py", "--quiet"]) == 3
+    assert count_warnings("".join(capsys.readouterr())) == 1
 
 
 @pytest.mark.slow
@@ -173,12 +188,10 @@ def test_pytest_shows_the_warning_although_warnings_are_errors():
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "--junit-xml", "junit.xml"]
     out = subprocess.run(command, capture_output=True, text=True, check=False).stdout
     # The generated test asserts that the violation is gone.
-    assert "1 failed, 2 passed" in out
+    assert "2 failed, 1 passed" in out
     assert "after step 2, " in out
     assert count_warnings(out.partition("zabcheck warnings")[2]) == 1
-    junit = Path("junit.xml").read_text()
-    assert count_warnings(junit) == 4
-    assert junit.count('name="copy_warning"') == junit.count('name="caveat" value="Warning: ') == 2
+    assert Path("junit.xml").read_text().count('name="caveat" value="Warning: ') == 1
 
 
 @pytest.mark.slow

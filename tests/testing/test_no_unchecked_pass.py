@@ -1,4 +1,4 @@
-"""Slips in a user's tests that would pass without a check: each gets a failure or a warning."""
+"""Slips in a user's tests that would pass without a check: each fails."""
 
 import re
 from pathlib import Path
@@ -34,15 +34,15 @@ RAISES = "with pytest.raises(pytest.fail.Exception): "
 TESTS = {
     "correct": ("zabcheck", "zabcheck('good/counter.py').holds()", "passed"),
     "other_siblings": ("zabcheck", "zabcheck('bad/counter.py').holds()", "failed"),
-    "true_violation": ("", "assert api.check(TPC, variant='hasty')", "warned"),
-    "true_in_all": ("", "assert all([api.check(TPC, variant='hasty')])", "warned"),
+    "true_violation": ("", "assert api.check(TPC, variant='hasty')", "failed"),
+    "true_in_all": ("", "assert all([api.check(TPC, variant='hasty')])", "failed"),
     "true_incomplete": (
         "",
         "assert api.check(TPC, None, api.checker.Options(limits=api.checker.Limits(states=1)))",
-        "warned",
+        "failed",
     ),
-    "true_loss": ("", "assert api.validate(RECORDINGS + '/lost-write.zip')", "warned"),
-    "true_outage": ("", "assert api.validate(RECORDINGS + '/no-quorum.zip')", "warned"),
+    "true_loss": ("", "assert api.validate(RECORDINGS + '/lost-write.zip')", "failed"),
+    "true_outage": ("", "assert api.validate(RECORDINGS + '/no-quorum.zip')", "failed"),
     "true_pass": ("", "assert api.check(TPC) and api.validate(RECORDINGS + '/healthy.zip')", "passed"),
     "verdict": ("", "assert api.check(TPC, variant='hasty').verdict == 'violated'", "passed"),
     "status": ("", "assert api.validate(RECORDINGS + '/lost-write.zip').status != 'healthy'", "passed"),
@@ -76,7 +76,7 @@ TESTS = {
 
 
 @pytest.mark.slow
-def test_each_slip_fails_or_warns(pytester):
+def test_each_slip_fails(pytester):
     write()
     tests = (f"def test_{name}({fixture}):\n    {body}\n" for name, (fixture, body, _) in TESTS.items())
     pytester.makepyfile(test_user="\n".join((HEADER, *tests)))
@@ -85,10 +85,6 @@ def test_each_slip_fails_or_warns(pytester):
         name: word.lower()
         for name, word in re.findall(r"^test_user.py::test_(\w+) ([A-Z]+)", output, re.MULTILINE)
     }
-    for line in output.partition("zabcheck warnings")[2].splitlines():
-        if "Warning: the test takes the truth" in line and "`.verdict`" in line:
-            for name in re.findall(r"::test_(\w+)", line):
-                outcomes[name] = outcomes[name].replace("passed", "warned")
     assert outcomes == {name: outcome for name, (_, _, outcome) in TESTS.items()}
     assert re.search(r"^test_user.py:\d+: this check was built, but never run$", output, re.MULTILINE)
     assert "check_use.py" not in output

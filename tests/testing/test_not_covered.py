@@ -34,19 +34,12 @@ def count(s):
 DEAD_STEP = "@model.transition()\ndef jump(s):\n    require(s.n < 0)\n"
 INVARIANT = "model.invariant(name='small')(lambda s: s.n < 3)\n"
 FINAL = "model.final(lambda s: s.n == 2)\n"
-DEADLOCKS = (
-    "deadlocks (1 state has no successor; "
-    "to check them, add a `@model.final` predicate that is true at intended ends)"
-)
-AT_BOUND = DEADLOCKS.replace("successor", "successor, possibly because of a bound")
 UNFIRED = "transitions that never fired: jump"
-NO_PROPERTY = "the model declares no properties, so nothing was checked"
 # By file name: the source, and what its pass leaves out.
 MODELS = {
-    "gaps.py": (STEPS + DEAD_STEP + INVARIANT, [DEADLOCKS, UNFIRED]),
+    "gaps.py": (STEPS + DEAD_STEP + INVARIANT + FINAL, [UNFIRED]),
     "final.py": (STEPS + FINAL, []),
-    "bounded.py": (STEPS.replace("require", "require_bound") + INVARIANT, [AT_BOUND]),
-    "empty.py": (STEPS, [NO_PROPERTY, DEADLOCKS]),
+    "bounded.py": (STEPS.replace("require", "require_bound") + INVARIANT, []),
 }
 MERGING = "state merging is off"
 
@@ -63,16 +56,16 @@ def _write_models(tmp_path, monkeypatch):
 def test_check_lists_the_gaps_and_counts_only_checked_deadlocks(name, capsys):
     assert main(["check", name, "--verbose", "--json", "result.json"]) == 0
     assert json.loads(Path("result.json").read_bytes())["not_covered"] == MODELS[name][1]
-    assert ("0 deadlocks" in capsys.readouterr().out) == (name == "final.py")
+    assert ("0 deadlocks" in capsys.readouterr().out) == (name != "bounded.py")
 
 
 @pytest.mark.slow
-def test_gate_lists_the_gaps_and_rejects_a_model_without_a_property(capsys):
+def test_gate_lists_the_gaps(capsys):
     table = f'[[check]]\nmodel = {json.dumps(list(MODELS))}\nexpect = "holds"\n'
-    Path("zabcheck.toml").write_text(f"fail-on-vacuous = true\n{table}")
-    assert main(["gate", "--json", "gate.json"]) == 1
+    Path("zabcheck.toml").write_text(f"{table}")
+    assert main(["gate", "--json", "gate.json"]) == 0
     cells = json.loads(Path("gate.json").read_bytes())["cells"]
-    assert [cell["status"] for cell in cells] == ["passed", "passed", "passed", "failed"]
+    assert [cell["status"] for cell in cells] == ["passed"] * 3
     assert [cell["not_covered"] for cell in cells] == [gaps for _, gaps in MODELS.values()]
     assert f"Not covered: {UNFIRED}" in capsys.readouterr().out
 
@@ -106,8 +99,5 @@ def test_pytest_lists_the_gaps_and_the_warning():
     out = subprocess.run([sys.executable, "-m", "pytest"], capture_output=True, text=True, check=False).stdout
     assert "1 failed, 1 passed" in out
     section = out.partition("zabcheck warnings")[2]
-    for line in (
-        f"test_client: {MERGING}",
-        *(f"test_gaps: Not covered: {gap}" for gap in (DEADLOCKS, UNFIRED)),
-    ):
+    for line in (f"test_client: {MERGING}", f"test_gaps: Not covered: {UNFIRED}"):
         assert line in section

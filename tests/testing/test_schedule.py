@@ -3,11 +3,9 @@
 from dataclasses import dataclass, make_dataclass
 
 import pytest
-from hypothesis import settings
-from hypothesis.stateful import run_state_machine_as_test
 
 from tests.model import votes
-from zabcheck.checker import Model, choose, option, require, state_machine
+from zabcheck.checker import Model, UsageError, choose, option, require, state_machine
 
 FAILED = pytest.fail.Exception
 DECIDED = (*["vote()"] * 4, "decide()")
@@ -90,8 +88,8 @@ def test_a_model_may_name_an_option_like_one_of_zabcheck(zabcheck, name):
 
 
 @pytest.mark.parametrize("name", ["arrives", "arrived"])
-def test_a_state_machine_warns_of_a_property_that_it_cannot_decide(name):
-    with pytest.warns(UserWarning, match=f"selecting {name} has no effect"):
+def test_a_state_machine_refuses_a_property_that_it_cannot_decide(name):
+    with pytest.raises(UsageError, match=f"one run cannot decide {name}"):
         state_machine(link, properties=[name])
 
 
@@ -120,11 +118,7 @@ def reset(s):
     s.n = 0
 
 
-def get_caveats(request):
-    return [text for name, text in request.node.user_properties if name == "caveat"]
-
-
-def test_a_step_without_a_suffix_stands_for_all_outcomes(zabcheck, request):
+def test_a_step_without_a_suffix_stands_for_all_outcomes(zabcheck):
     check = zabcheck(dice)
     check.along("add()").keeps("not_five")
     check.along("add() #1", "add()").keeps("not_five")
@@ -132,26 +126,20 @@ def test_a_step_without_a_suffix_stands_for_all_outcomes(zabcheck, request):
     for steps in (("add()", "add()"), ("add()", "add() #2"), ("add() #3", "add()")):
         with pytest.raises(FAILED, match="after step 2, not_five is false"):
             check.along(*steps).keeps("not_five")
-    check.along("add() #3", "add() #3", "add() #1").keeps("not_five")  # no outcome of the last is enabled
-    assert get_caveats(request) == []
 
 
-def test_a_disabled_outcome_of_an_enabled_step_gives_a_warning(zabcheck, request):
-    zabcheck(dice).along("add() #3", "add() #0").keeps("not_five")
-    (warning,) = get_caveats(request)
-    assert "step 2, because 'add() #0' is disabled, although 'add() #1' is enabled" in warning
+@pytest.mark.parametrize(
+    "steps",
+    [("add() #3", "add() #3", "add() #1"), ("add() #3", "add() #0"), ()],
+    ids=["disabled step", "disabled outcome", "no step"],
+)
+def test_a_search_decides_if_the_schedule_does_not_run(zabcheck, steps):
+    with pytest.raises(FAILED, match=r"actual: .* violates not_five"):
+        zabcheck(dice).along(*steps).keeps("not_five")
 
 
-def test_a_schedule_warns_of_an_assertion_in_a_disabled_step(zabcheck, request):
+@pytest.mark.parametrize("steps", [("add() #3", "reset()"), ("add()", "reset()"), ("add() #1",)])
+def test_a_search_decides_an_assertion_that_is_discarded_or_not_evaluated(zabcheck, steps):
     zabcheck(dice).along("add() #2", "reset()").keeps("is_low")
-    assert get_caveats(request) == []
-    zabcheck(dice).along("add() #3", "reset()").keeps("is_low")
-    (warning,) = get_caveats(request)
-    assert warning.startswith("Warning: the assertion is_low fails in reset")
-
-
-def test_a_state_machine_warns_of_an_assertion_in_a_disabled_step(request):
-    machine = state_machine(dice, properties=["is_low"])
-    run_state_machine_as_test(machine, settings=settings(max_examples=10, derandomize=True, deadline=None))
-    (warning,) = get_caveats(request)
-    assert warning.startswith("Warning: the assertion is_low fails in reset")
+    with pytest.raises(FAILED, match=r"inconclusive: .*the assertion is_low fails in reset"):
+        zabcheck(dice).along(*steps).keeps("is_low")

@@ -39,6 +39,7 @@ def count(s):
     s.n += 1
 
 model.invariant(name="small")(lambda s: s.n < 3)
+model.final(lambda s: s.n >= 2)
 """
 RULES = {"good": "def LIMIT(): return 2\n", "bad": "def LIMIT(): return 3\n"}
 VERDICTS = {"good": "holds", "bad": "violated"}

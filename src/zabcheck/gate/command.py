@@ -114,7 +114,7 @@ def run(arguments: Sequence[str]) -> int:
         if gate_file.evidence and not parsed.evidence:
             evidence = OutputDirectory(str(path.parent / gate_file.evidence))
         with InterruptHandler(merges_repeats=True):
-            checks = expand_tables(gate_file.tables, pool.memory, fails_on_vacuous=gate_file.fails_on_vacuous)
+            checks = expand_tables(gate_file.tables, pool.memory)
     except UsageError:
         evidence.remove()  # stale evidence must not outlive a failed run
         raise

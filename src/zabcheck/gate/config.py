@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 COMMANDS = ("check", "simulate", "validate", "bugs")
 EVIDENCE_KEY = "evidence"  # the top-level key that names the evidence directory
-VACUOUS_KEY = "fail-on-vacuous"  # the top-level key that makes a vacuous pass fail
+FORMER_VACUOUS_KEY = "fail-on-vacuous"  # ignored; `--init` wrote it up to release 0.7.0
 TABLE_HEADER_PATTERN = re.compile(r"\s*\[\[\s*(\w+)\s*\]\]")
 KEY_PATTERN = re.compile(r"\s*\"?([\w-]+)\"?\s*=")
 # Only locates a value that is known to be nested too deeply.
@@ -61,7 +61,6 @@ class GateFile:
 
     tables: list[GateTable]  # in file order
     evidence: str | None  # the evidence directory, relative to the gate file
-    fails_on_vacuous: bool = False
 
 
 def read_gate_file(path: Path) -> GateFile:
@@ -111,17 +110,14 @@ def read_gate_file(path: Path) -> GateFile:
         raise UsageError(
             f"{path}:{_find_line(EVIDENCE_KEY, text)}: {EVIDENCE_KEY}: expected a directory name, got {evidence!r}"
         )
-    if not isinstance(fails_on_vacuous := content.pop(VACUOUS_KEY, False), bool):
-        raise UsageError(
-            f"{path}:{_find_line(VACUOUS_KEY, text)}: {VACUOUS_KEY}: expected true or false, got {fails_on_vacuous!r}"
-        )
+    content.pop(FORMER_VACUOUS_KEY, None)
     gate_tables = []
     for name, tables in content.items():
         if name not in COMMANDS:
             kind = "table" if isinstance(tables, (dict, list)) else "key"
             raise UsageError(
                 f"{path}:{_find_line(name, text)}: unknown {kind} '{name}'",
-                hint=format_suggestion(name, (*COMMANDS, EVIDENCE_KEY, VACUOUS_KEY, *GATE_FILE.fields))
+                hint=format_suggestion(name, (*COMMANDS, EVIDENCE_KEY, *GATE_FILE.fields))
                 or "options belong inside a [[check]], [[simulate]], [[validate]] or [[bugs]] table",
             )
         if not isinstance(tables, list) or not all(isinstance(table, dict) for table in tables):
@@ -138,7 +134,7 @@ def read_gate_file(path: Path) -> GateFile:
             f"{path}:1: the gate file has no [[check]], [[simulate]], [[validate]] or [[bugs]] table",
             hint="`zabcheck gate --init example.toml` writes an example",
         )
-    return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence, fails_on_vacuous)
+    return GateFile(sorted(gate_tables, key=lambda table: table.line), evidence)
 
 
 def _read_text(path: Path) -> str:

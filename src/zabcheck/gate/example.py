@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from zabcheck import __version__
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
-from zabcheck.gate.config import VACUOUS_KEY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,10 +27,6 @@ HEADER = f"""\
 
 {FORMAT_KEY} = {GATE_FILE.version}
 {TOOL_KEY} = "{__version__}"  # the release that created this file; not a requirement
-
-# A check that expects "holds" fails if its bounds never exercise a guarantee.
-# In your own models, every property counts as one.
-{VACUOUS_KEY} = true
 """
 
 BUILT_IN_CHECKS = """

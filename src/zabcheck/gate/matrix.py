@@ -18,7 +18,7 @@ from zabcheck.cli.checking.suite import parse_suite
 from zabcheck.cli.options import build_query
 from zabcheck.cli.validation import validate
 from zabcheck.gate.build_table import list_build_commands
-from zabcheck.gate.config import VACUOUS_KEY, expand_pattern
+from zabcheck.gate.config import expand_pattern
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS, NO_VIOLATION, Expectation, parse_expectation
 from zabcheck.gate.former_arguments import translate_command
 from zabcheck.gate.options import (
@@ -83,9 +83,7 @@ class GateCheck:
         )
 
 
-def expand_tables(
-    tables: Iterable[GateTable], memory: int, *, fails_on_vacuous: bool = False
-) -> list[GateCheck]:
+def expand_tables(tables: Iterable[GateTable], memory: int) -> list[GateCheck]:
     """Return all checks in file order. Raise `UsageError` for invalid options or a limit above ``memory`` bytes."""
     tables = list(tables)
     _require_bounded_matrix(tables)
@@ -93,11 +91,7 @@ def expand_tables(
     redacted = dict.fromkeys(check.command[1] for check in checks if "--redact" in check.command)
     aliases = {recording: f"recording-{number}" for number, recording in enumerate(redacted, 1)}
     return [
-        replace(
-            check,
-            alias=aliases.get(check.command[1], "") if check.command[0] == "validate" else "",
-            expected=replace(check.expected, fails_on_vacuous=fails_on_vacuous),
-        )
+        replace(check, alias=aliases.get(check.command[1], "")) if check.command[0] == "validate" else check
         for check in checks
     ]
 
@@ -262,8 +256,6 @@ def _expand_option(
     table: GateTable, key: str, options: dict[str, argparse.Action]
 ) -> Iterator[tuple[str, ...]]:
     """Yield the command-line arguments for each matrix value of ``key``. A nested list repeats the option."""
-    if key == VACUOUS_KEY:
-        raise table.make_error(key, "this key applies to the whole file", "move it above the first table")
     if key.replace("-", "_") in get_reserved_options(table.command):
         reason = (
             "it applies to a single walk"

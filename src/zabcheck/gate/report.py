@@ -15,7 +15,6 @@ from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.gate.expectation import NO_VIOLATION
 from zabcheck.reports.artifacts import DIAGRAM_NAME, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs, list_warnings
@@ -78,7 +77,7 @@ class GateReport:
     def suite(self) -> Suite:
         """The CI test suite, with one case per check."""
         cases = tuple(self._build_case(number, *pair) for number, pair in enumerate(self._results, 1))
-        remarks = tuple(case.headline for case in cases if case.vacuous or case.is_warning)
+        remarks = tuple(case.headline for case in cases if case.is_warning)
         names_by_caveat: dict[Caveat, list[str]] = {}
         checks_by_warning: dict[Case, list[tuple[str, tuple[Location, ...]]]] = {}
         for case, (check, result) in zip(cases, self._results, strict=True):
@@ -135,13 +134,14 @@ class GateReport:
         words = check.display_arguments[: len(check.display_arguments) - len(check.expected.arguments)]
         location, expects_failure = f"{self._path}:{check.line}", check.expected.expects_failure
         title, search = " ".join(words), self._adapt_command(result.search)
-        return GateEntry(title, location, check.expected.brief, result, command, expects_failure, search)
+        return GateEntry(title, location, f'"{check.expected}"', result, command, expects_failure, search)
 
     def _build_case(self, number: int, check: GateCheck, result: GateResult) -> Case:
         """Build the CI test case of a check. Duplicate titles are disambiguated by the expectation."""
         details, diagram_path = "", ""
         if result.status != "passed":
-            details = self._append_commands([result.explanation], check, result)
+            action = f"Action: {result.hint}" if result.hint and result.status == "undecided" else ""
+            details = self._append_commands([result.explanation or action], check, result)
         elif result.bounds:
             details = f"Bounds: {format_flags(result.bounds)}"
         if result.status == "failed":
@@ -153,12 +153,11 @@ class GateReport:
             result.status,
             _format_expected_and_actual(check, result),
             details,
-            self._locate(check, result, _select_kind(check, result)),
+            self._locate(check, result, result.status),
             result.seconds,
             f"Expected: {check.expected.description}",
             diagram_path,
-            vacuous=result.status == "passed" and bool(result.vacuous),
-            is_warning=result.status == "passed" and bool(result.unchecked or result.undecided),
+            is_warning=result.status == "passed" and bool(result.unchecked),
         )
 
     def _locate(self, check: GateCheck, result: GateResult, kind: str) -> tuple[Location, ...]:
@@ -187,14 +186,6 @@ class GateReport:
         """Return a command of the gate file's directory for the working directory; empty if it cannot be shown."""
         command = command and self._cd_prefix + command
         return command if replace_controls(command) == command else ""
-
-
-def _select_kind(check: GateCheck, result: GateResult) -> str:
-    """Return the `Case.kind` of the command's cases that explain a check's result."""
-    is_vacuous = bool(result.vacuous) and check.expected.form in ("holds", NO_VIOLATION)
-    if is_vacuous and result.status in ("passed", "failed") and not result.explanation:
-        return "vacuous"
-    return result.status
 
 
 def _format_expected_and_actual(check: GateCheck, result: GateResult) -> str:

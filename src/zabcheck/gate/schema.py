@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
-from zabcheck.gate.config import VACUOUS_KEY
+from zabcheck.gate.config import FORMER_VACUOUS_KEY
 from zabcheck.gate.expectation import EXPECTATION_PATTERNS
 from zabcheck.gate.options import (
     SUBJECT_KEYS,
@@ -52,11 +52,7 @@ def build_gate_schema() -> Schema:
         "minLength": 1,
         "default": "zabcheck-evidence",
     }
-    tables[VACUOUS_KEY] = {
-        "description": "do not pass a model check or random walks that report vacuous or undecided properties",
-        "type": "boolean",
-        "default": False,
-    }
+    tables[FORMER_VACUOUS_KEY] = {"description": "has no effect", "type": "boolean", "deprecated": True}
     tables[FORMAT_KEY] = {
         "description": "the version of this file's format",
         "type": "integer",

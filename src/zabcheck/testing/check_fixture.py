@@ -133,23 +133,27 @@ class ModelAssertions:
         """Assert that the property ``name`` is violated in the scope. Others are checked only if selected."""
         name = read_property(self.item, self.model, name)
         query, result = self._run_query(name)
-        if result.properties[self.model.property_name(name)].verdict not in ("violated", "unreached"):
+        verdict = result.properties[self.model.property_name(name)].verdict
+        if result.verdict != "violated" or verdict not in ("violated", "unreached"):
             _fail_check(self, query, result, f"{name} to be violated")
         return result
 
     def reaches(self, name: str) -> CheckResult:
-        """Assert that the search reaches the goal ``name``, even if a limit ends it early."""
+        """Assert that the search reaches the goal ``name``, and that any other selected property holds."""
         name = read_property(self.item, self.model, name)
         query, result = self._run_query(name, witness=name)
-        if result.properties[self.model.property_name(name)].verdict != "reached":
+        if (
+            result.verdict != "holds"
+            or result.properties[self.model.property_name(name)].verdict != "reached"
+        ):
             _fail_check(self, query, result, f"{name} to be reached")
         return result
 
     def along(self, *steps: str, initial: int = 0, search: bool = False) -> Schedule:
         """Return the schedule that takes ``steps``, such as ``deliver(s1, s2)``, from an initial state.
 
-        A step without a suffix such as ``#1`` stands for all of its outcomes. If a suffix selects a disabled outcome
-        and another is enabled, the step counts as disabled, and the test gets a warning.
+        A step without a suffix such as ``#1`` stands for all of its outcomes. If a suffix selects a disabled outcome,
+        the step is disabled.
         With ``search``, a search of the whole scope decides a claim whenever the schedule shows no violation.
         """
         try:

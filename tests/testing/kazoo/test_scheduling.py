@@ -570,7 +570,7 @@ def test_pass_lists_its_assumptions(tmp_path: Path, capsys: pytest.CaptureFixtur
     shown = [text for text in assumptions if text in summary]
     assert all(topic in text for topic, text in zip(topics, shown, strict=True))
     assert "--verbose" in summary
-    # The function has no exclusive() block, so `fail-on-vacuous` must not demand MutualExclusion.
+    # The function has no exclusive() block, so a pass must not demand MutualExclusion.
     assert json.loads(report.read_text())["vacuous"] == []
 
 
