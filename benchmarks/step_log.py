@@ -108,8 +108,9 @@ def main() -> None:
             with TemporaryDirectory() as directory:
                 for number, content in enumerate(files):
                     Path(directory, f"{number}.jsonl").write_text("\n".join(map(json.dumps, content)))
+                unlogged = ["release"] if name == "releases inferred" else []
                 started = time.process_time()
-                verdict = zabcheck.validate(directory, model=model).verdict
+                verdict = zabcheck.validate(directory, model=model, unlogged=unlogged).verdict
                 seconds = time.process_time() - started
             if verdict != expected:
                 raise SystemExit(f"{name}: expected {expected}, got {verdict}")

@@ -16,7 +16,7 @@ from zabcheck.reports.ci_formats.suite import (
     list_warnings,
     wrap_sentences,
 )
-from zabcheck.reports.commands.validate_trace import describe_match
+from zabcheck.reports.commands.validate_trace import describe_match, describe_remedy
 from zabcheck.reports.text.caveats import list_caveats
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.guarantees import describe_unchecked
@@ -103,6 +103,7 @@ def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list
     message, lines = format_status_line(outcome), describe_outcome(outcome)[1:]
     if outcome.verdict == "inconclusive" and result == "undecided":
         message = f"{status}: {outcome.reason}"
+        lines += tuple(map(str, describe_remedy(outcome)))
     elif outcome.verdict == "inconclusive":
         lines += (outcome.reason,)
     details = join_paragraphs(wrap_sentences(lines), command=command)
@@ -181,7 +182,9 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     )
     facts = [f"{label}: {text}" for label, text in own]
     if isinstance(outcome, ModelTraceOutcome):
-        facts += map(str, (*describe_match(outcome), *label_warnings(outcome.assumptions)))
+        facts += map(
+            str, (*describe_remedy(outcome), *describe_match(outcome), *label_warnings(outcome.assumptions))
+        )
     distinct = {(other.property, other.detail): other for other in others if other.detail != first.detail}
     related = [f"{outcome.labels[other.property]}: {other.observed}" for other in distinct.values()]
     explanation = (

@@ -16,6 +16,7 @@ from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.console import print_heading, print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, label_warnings
 from zabcheck.traces.results.details.steps import StepRejected
+from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -23,7 +24,8 @@ if TYPE_CHECKING:
     from rich.console import Console
 
     from zabcheck.reports.diagram.page import ReportPage
-    from zabcheck.traces.results.trace_match import ModelTraceOutcome, TraceMatch
+    from zabcheck.traces.results.outcome import Outcome
+    from zabcheck.traces.results.trace_match import TraceMatch
 
 _BRIEF_STEPS = 5
 _MAX_LISTED_PROPERTIES = 6
@@ -37,6 +39,8 @@ def format_trace_headline(outcome: ModelTraceOutcome) -> str:
         count, noun = (match.total_steps, "step") if match.total_steps else (outcome.events, "state")
         return f"{format_count(count, noun)} {'matches' if count == 1 else 'match'} model {match.model}"
     if outcome.verdict == "inconclusive" and match.next_at:
+        if outcome.remedy:
+            return f"{match.next_at}: {outcome.reason}"
         if not outcome.findings:
             return f"{outcome.reason}; the next line to match is {match.next_at}"
         return f"no match was found for {match.next_at}, but {outcome.reason}"
@@ -48,12 +52,14 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
     headline = format_trace_headline(outcome)
     if not any(event.at and event.at in headline for finding in outcome.findings for event in finding.events):
         headline = f"{' '.join(names)}: {headline}"
-    warnings = (*outcome.assumptions, *outcome.warnings)
+    # A shared object is a warning only beside a violation or another doubt. Otherwise it is the reason.
+    is_copying_reason = outcome.copy_warning is not None and outcome.remedy == outcome.copy_warning.remedy
+    warnings = (*(() if is_copying_reason else outcome.assumptions), *outcome.warnings)
     labelled = (*outcome.not_covered, *outcome.warnings)
     return Summary(
         get_first_word(outcome),
         sanitize_line(headline),
-        details=(*_describe_findings(outcome), *describe_match(outcome)),
+        details=(*describe_remedy(outcome), *_describe_findings(outcome), *describe_match(outcome)),
         print_body=partial(_show_steps, outcome=outcome, verbose=verbose) if outcome.findings else None,
         caveats=(
             *label_warnings(warnings),
@@ -65,6 +71,12 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
             "Searched", f"{format_count(outcome.match.states, 'state')}, {format_duration(outcome.seconds)}"
         ),
     )
+
+
+def describe_remedy(outcome: Outcome) -> Iterator[Field]:
+    """Yield the change that settles the inconclusive validation of a model's trace."""
+    if isinstance(outcome, ModelTraceOutcome) and outcome.remedy:
+        yield Field("Action", outcome.remedy)
 
 
 def _describe_findings(outcome: ModelTraceOutcome) -> Iterator[Field]:
@@ -122,7 +134,11 @@ def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage
     headline = sanitize_line(format_trace_headline(outcome))
     facts = tuple(
         sanitize_line(str(field))
-        for field in (*describe_match(outcome), *label_warnings((*outcome.assumptions, *outcome.warnings)))
+        for field in (
+            *describe_remedy(outcome),
+            *describe_match(outcome),
+            *label_warnings((*outcome.assumptions, *outcome.warnings)),
+        )
     )
     return replace(
         page,

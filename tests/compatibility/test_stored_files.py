@@ -144,7 +144,7 @@ def test_result_with_the_former_send_order_shows_its_trace_and_is_inconclusive(r
 @pytest.mark.parametrize(("name", "expected_status"), [("steps", 0), ("steps-rejected", 1)])
 def test_step_log_gets_the_result_that_the_release_gave(release, name, expected_status):
     stored = json.loads(Path(f"{name}.json").read_bytes())
-    status, result = run_json(f"validate {name}.jsonl --model lock_model.py")
+    status, result = run_json(f"validate {name}.jsonl --model lock_model.py --unlogged request")
     assert status == expected_status
     for key in ("verdict", "events", "properties", "shown"):
         assert result[key] == stored[key]

@@ -68,7 +68,7 @@ def write_results(run, folder):
     run("replay result.json --data ensemble", 1)
     run("trace ensemble -o events.jsonl", 0)
     run("gate gate.toml --init", 0)
-    run("validate steps.jsonl --model lock_model.py --json steps.json", 0)
+    run("validate steps.jsonl --model lock_model.py --unlogged request --json steps.json", 0)
     run("validate steps-rejected.jsonl --model lock_model.py --json steps-rejected.json", 1)
     for path in folder.rglob("*.json"):
         path.write_bytes(re.sub(rb'"/[^"]*/(?:site-packages|src)/(?=zabcheck/)', b'"', path.read_bytes()))

@@ -61,7 +61,7 @@ RUNS = {
     "validate stalled": "validate stalled-promotion.tar.gz",
     "validate archives": "validate leader-changes/full-restart/before leader-changes/full-restart/after",
     "validate history": "validate history.edn",
-    "validate steps": "validate steps.jsonl --model lock_model.py",
+    "validate steps": "validate steps.jsonl --model lock_model.py --unlogged request",
     "validate rejected": "validate steps-rejected.jsonl --model lock_model.py",
     "validate-each": "validate --each ensemble two-leaders.jsonl",
     "gate": "gate gate.toml --no-cache",

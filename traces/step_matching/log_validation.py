@@ -8,9 +8,11 @@ does not allow. State constraints only bound an exhaustive search, so they do no
 from __future__ import annotations
 
 import dataclasses
+import math
 import time
+from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.checker.dsl.declarations import SAFETY_KINDS
 from zabcheck.checker.errors import ContractError, UsageError
@@ -28,6 +30,7 @@ from zabcheck.traces.step_matching.log_mismatch import MAX_NODES, explain_mismat
 from zabcheck.traces.step_matching.matcher import LogMatcher
 from zabcheck.traces.step_matching.model_errors import locate_error
 from zabcheck.traces.step_matching.ordering import ClockUse, EntryOrder
+from zabcheck.traces.step_matching.other_times import supply_times
 from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
 from zabcheck.traces.step_matching.search import POLL_INTERVAL, DovetailingSearch
 
@@ -58,14 +61,30 @@ class Violation:
 
 
 class Interpretation(NamedTuple):
-    """One way to read the ambiguous keys of a log."""
+    """One way to read what a log leaves open."""
 
     omits_ambiguous_arguments: bool = False
     clock_use: ClockUse = ClockUse.ORDER
+    # Actions that are inferred although the caller has not declared them.
+    assumed_actions: frozenset[str] = frozenset()
+    # Whether a key outside "state" observes the field that it is named after.
+    reads_stray_fields: bool = False
+    # The keys that give the time of a line without "time", in order of preference.
+    time_keys: tuple[str, ...] = ()
 
 
 def needs_restart(error: ContractError) -> bool:
     return isinstance(error, DictOrderError) and error.path not in error.ordered_paths
+
+
+@contextmanager
+def suppress_input_errors() -> Iterator[None]:
+    """Ignore an error in the log or the model that a guess causes, such as a missing argument or an invalid time."""
+    try:
+        yield
+    except (UsageError, ContractError) as error:
+        if isinstance(error, ContractError) and needs_restart(error):
+            raise
 
 
 class LogValidation:
@@ -74,7 +93,7 @@ class LogValidation:
     def __init__(
         self, query: Query, log: StepLog, options: MatchOptions, poll: Poll, interpretation: Interpretation
     ) -> None:
-        self.query, self.log, self.options, self._poll = query, log, options, poll
+        self.query, self.log, self.options, self.poll = query, log, options, poll
         self.interpretation = interpretation
         self.started = time.monotonic()
         model, scope = query.model, query.varied_scope
@@ -98,13 +117,16 @@ class LogValidation:
             [i for i in selection.transitions if i.name in incomplete],
             is_export=log.is_complete,
             omits_ambiguous=interpretation.omits_ambiguous_arguments,
+            reads_stray_fields=interpretation.reads_stray_fields,
         )
-        omitted = self._select_unlogged()
+        omitted, self.absent_actions = self._classify_actions()
         self.unlogged = tuple(name for name in omitted if name not in incomplete)
         has_unnamed = any(e.is_unobserved or e.kind is EntryKind.UNNAMED_STEP for e in log.entries)
         # The actions that the trace may omit, but whose arguments cannot be enumerated.
         self.uninferable = [name for name in self.binder.free_parameters if has_unnamed or name in omitted]
-        self._unlogged_steps = [step for name in self.unlogged for step in self.binder.instances[name]]
+        # Of two equally short explanations, the one without a fault is found.
+        faults_last = sorted(self.unlogged, key=lambda name: bool(model.transitions[name].fault))
+        self._unlogged_steps = [step for name in faults_last for step in self.binder.instances[name]]
         self.order = EntryOrder(())
         self.states = 0
         # From an initial state to the furthest node reached.
@@ -118,62 +140,105 @@ class LogValidation:
         self.violated_as_listed: list[str] = []
         self.mismatch: EntryMismatch | None = None
         self.stop = log.stop
-        # Why the verdict may differ under another interpretation, and how to rule that out.
-        self.ambiguity = ""
+        # Why the result of the search is no verdict, and the change that settles that.
+        self.doubt = self.remedy = ""
+
+    @property
+    def is_matched(self) -> bool:
+        """Whether a run without a violation matches the whole trace."""
+        return not self.stop and self.safe_level == sum(self.order.final_cut)
+
+    @property
+    def safe_level(self) -> int:
+        """The number of entries that match before any violation, or -1 if no initial state does."""
+        end = min((violation.position for violation in self.violations), default=len(self.matching_run))
+        return sum(self.matching_run[end - 1].cut) if end else -1
+
+    def reinterpret(self, **changes: Any) -> LogValidation:
+        """Return a validation of the same log that has not run, with these fields of `Interpretation` changed."""
+        interpretation = self.interpretation._replace(**changes)
+        other = LogValidation(self.query, self.log, self.options, self.poll, interpretation)
+        other.started = self.started
+        return other
+
+    def repeat(self, **changes: Any) -> LogValidation | None:
+        """Run `reinterpret`. Return ``None`` if the log is then invalid, or the model fails."""
+        other = self.reinterpret(**changes)
+        with suppress_input_errors():
+            other.run()
+            return other
+        return None
 
     def _create_matcher(self, *, ignores: bool) -> LogMatcher:
         model, scope = self.query.model, self.query.varied_scope
         return LogMatcher(Evaluator(model, scope, self._selection, ignores=ignores, schema_class=TrieSchema))
 
-    def _select_unlogged(self) -> tuple[str, ...]:
+    def _classify_actions(self) -> tuple[list[str], frozenset[str]]:
+        """Return the actions to infer, and those that neither the trace nor the caller mentions."""
         actions, options = self.binder.instances, self.options
         unlogged, logged = set(options.unlogged), set(options.logged)
         for name in (*options.unlogged, *options.logged):
             require_known(name, [*actions, ALL_ACTIONS], "action", f"model '{self.query.model.name}'")
         if both := unlogged & logged:
             raise UsageError(f"'{min(both)}' cannot be both logged and unlogged")
-        if ALL_ACTIONS in unlogged:
-            selected = set(actions)
-        elif ALL_ACTIONS in logged or self.log.is_complete:
-            selected = set()
-        else:
-            selected = actions.keys() - {entry.action for entry in self.log.entries}
-        return tuple(name for name in actions if name in (selected | unlogged) - logged and actions[name])
+        mentioned = {entry.action for entry in self.log.entries} | unlogged | logged
+        is_declared = ALL_ACTIONS in unlogged | logged or self.log.is_complete
+        absent = frozenset(() if is_declared else actions.keys() - mentioned)
+        inferred = set(actions) if ALL_ACTIONS in unlogged else unlogged | self.interpretation.assumed_actions
+        return [name for name in actions if name in inferred - logged and actions[name]], absent
 
     def _bind_entries(self) -> Iterator[BoundEntry]:
-        for number, entry in enumerate(self.log.entries):
+        for number, entry in enumerate(self.binder.select_entries(self.log)):
             if number % POLL_INTERVAL == 0:
-                self._poll(number)
+                self.poll(number)
             yield self.binder.bind(entry)
+
+    def _order_entries(self) -> list[BoundEntry]:
+        entries = list(self._bind_entries())
+        ignored = self.matcher.evaluator.schema.ignored
+        if any(index in ignored for bound in entries for index, _ in bound.observations):
+            self.matcher = self._create_matcher(ignores=False)
+        supply_times(entries, self.interpretation.time_keys)
+        self.order = EntryOrder(entries, self.options.clock_skew, self.interpretation.clock_use)
+        return entries
+
+    @property
+    def _is_reducible(self) -> bool:
+        return len(self.order.tracks) > 1 and not (
+            self.unlogged or self.order.has_gaps or self.order.uses_times
+        )
+
+    def run_briefly(self, max_stalled: int, max_seconds: float) -> None:
+        """Set `matching_run` to the longest match that is found within these limits, without explaining its end."""
+        self._order_entries()
+        searches: list[TraceSearch] = [self._create_search(self.order, [p.name for p in self.properties])]
+        if self._is_reducible:
+            searches.append(
+                PartialOrderSearch(self.matcher, self.order, self.query.options.limits.states, self.poll)
+            )
+        for search in searches:
+            self._run_search(search, tolerates_errors=True, max_stalled=max_stalled, max_seconds=max_seconds)
+            if not search.stop:
+                break
+        self._conclude(max(searches, key=lambda search: search.level), has_mismatch=False)
 
     def run(self) -> None:
         if self.stop:
             return
         try:
-            entries = list(self._bind_entries())
+            entries = self._order_entries()
         except StopSearch as stop:
             self.stop = stop
             return
-        ignored = self.matcher.evaluator.schema.ignored
-        if any(index in ignored for bound in entries for index, _ in bound.observations):
-            self.matcher = self._create_matcher(ignores=False)
-        self.order = EntryOrder(entries, self.options.clock_skew, self.interpretation.clock_use)
         safe = self._create_search(self.order, [prop.name for prop in self.properties])
         self._decide(safe)
-        conforms = not (self.stop or self.mismatch or self.violations)
-        if (
-            conforms
-            and safe.has_pruned_violation
-            and self.log.header
-            and self.log.header.made_by in EXPORTERS
-        ):
+        is_export = self.log.header and self.log.header.made_by in EXPORTERS
+        if self.is_matched and safe.has_pruned_violation and is_export:
             self._check_listed_order(entries)
 
     def _decide(self, safe: DovetailingSearch) -> None:
         """Run ``safe``, which requires all properties, and the further searches that its result calls for."""
-        is_reducible = len(self.order.tracks) > 1 and not (
-            self.unlogged or self.order.has_gaps or self.order.uses_times
-        )
+        is_reducible = self._is_reducible
         if self._unlogged_steps:
             self._run_with_abstraction(safe)
         else:
@@ -181,7 +246,7 @@ class LogValidation:
         others: list[TraceSearch] = []  # these ignore the properties
         if safe.stop and is_reducible:
             reduced = PartialOrderSearch(
-                self.matcher, self.order, self.query.options.limits.states, self._poll
+                self.matcher, self.order, self.query.options.limits.states, self.poll
             )
             self._run_search(reduced, tolerates_errors=True)
             if not (
@@ -214,6 +279,15 @@ class LogValidation:
         else:
             self._conclude(best, has_mismatch=not (best.is_matched or best.stop))
             self._find_violations(best.level)
+            if self._is_violation_assumed():
+                self.suspected_properties = [violation.name for violation in self.violations]
+                self.violations = []
+                self._conclude(safe, has_mismatch=True)
+
+    def _is_violation_assumed(self) -> bool:
+        """Return whether the step that violates a property is one that nobody has logged or declared."""
+        step = self.matching_run[self.violations[0].position].step if self.violations else None
+        return step is not None and step.instance.name in self.interpretation.assumed_actions
 
     def _run_with_abstraction(self, search: TraceSearch) -> None:
         """Run a search. When it first stalls, and at a limit, try to prove that it can get no further."""
@@ -226,7 +300,7 @@ class LogValidation:
 
     def _is_blocked_in_abstraction(self, search: TraceSearch) -> bool:
         max_runs = ABSTRACT_STEPS_PER_STATE * search.stalled_states
-        abstract = AbstractSearch(self.matcher, self.order, self._unlogged_steps, max_runs, self._poll)
+        abstract = AbstractSearch(self.matcher, self.order, self._unlogged_steps, max_runs, self.poll)
         try:
             return run_within_limits(lambda: abstract.is_blocked_after(search.furthest[0]), lambda _: False)
         except ContractError:  # the model need not reach the state in which the transition failed
@@ -283,7 +357,7 @@ class LogValidation:
 
     def _create_search(self, order: EntryOrder, required: Collection[str]) -> DovetailingSearch:
         max_states = self.query.options.limits.states
-        return DovetailingSearch(self.matcher, order, max_states, self._poll, self._unlogged_steps, required)
+        return DovetailingSearch(self.matcher, order, max_states, self.poll, self._unlogged_steps, required)
 
     def _search(self, order: EntryOrder, required: Collection[str]) -> DovetailingSearch:
         search = self._create_search(order, required)
@@ -291,11 +365,17 @@ class LogValidation:
         return search
 
     def _run_search(
-        self, search: TraceSearch, *, tolerates_errors: bool = False, max_stalled: int | None = None
+        self,
+        search: TraceSearch,
+        *,
+        tolerates_errors: bool = False,
+        max_stalled: int | None = None,
+        max_seconds: float = math.inf,
     ) -> None:
         states_before, search.stop = search.states, None
         try:
-            run_within_limits(lambda: search.run(max_stalled), raise_stop)  # a transition may never return
+            # A transition may never return.
+            run_within_limits(lambda: search.run(max_stalled), raise_stop, max_seconds=max_seconds)
         except StopSearch as stop:
             search.stop = stop
         except ContractError as error:

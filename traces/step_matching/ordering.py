@@ -65,12 +65,12 @@ class EntryOrder:
         *,
         as_listed: bool = False,
     ) -> None:
-        self._skew = Decimal(str(clock_skew))
+        self.skew = Decimal(str(clock_skew))
         self._first_timed: LogEntry | None = None
         sources: dict[tuple[str, str], list[BoundEntry]] = {}
         for bound in entries if as_listed else sorted(entries, key=lambda bound: bound.entry.seq):
             sources.setdefault((bound.entry.file, "" if as_listed else bound.entry.track), []).append(bound)
-        self._files = list(sources.values())
+        self.files = list(sources.values())
         clocks, self.dropped_clocks = order_by_clocks(entries)
         self.clocks = clocks = clocks if clock_use is ClockUse.ORDER else None
         self.tracks = (
@@ -105,7 +105,7 @@ class EntryOrder:
         if self.clocks or self.dropped_clocks or self._ranks:
             return
         places = []
-        for lines in self._files:
+        for lines in self.files:
             untimed = [bound.entry for bound in lines if bound.entry.time is None]
             if len(untimed) == len(lines):
                 places.append(untimed[0].file)
@@ -113,7 +113,7 @@ class EntryOrder:
                 places.append(untimed[0].at + f" (and {len(untimed) - 1:,} more)" * (len(untimed) > 1))
                 if len({str(bound.entry.node) for bound in lines}) > 1:
                     yield f"times did not order the nodes within {untimed[0].file}, because {untimed[0].at} has none"
-        if places and len(self._files) > 1:
+        if places and len(self.files) > 1:
             yield (
                 f"any interleaving of {', '.join(places)} with other files was allowed; "
                 f"to order the lines, log the key 'time' or '{CLOCK_KEY}'"
@@ -124,12 +124,12 @@ class EntryOrder:
 
         Times tell which is earlier. So does the order of a file, if the clocks resemble another kind of clock.
         """
-        timed = [(time, bound) for bound in run if (time := _convert_time(bound.entry.time)) is not None]
-        pair = _find_descent(timed, self._skew)
+        timed = [(time, bound) for bound in run if (time := convert_time(bound.entry.time)) is not None]
+        pair = _find_descent(timed, self.skew)
         if pair or not (run and self.clocks and self.clocks.resembles_other_clock()):
             return pair
         positions = {id(bound): position for position, bound in enumerate(run)}
-        neighbors = (pair for lines in self._files for pair in pairwise(lines))
+        neighbors = (pair for lines in self.files for pair in pairwise(lines))
         return next(((a, b) for a, b in neighbors if positions[id(a)] > positions[id(b)]), None)
 
     def find_clock_contradiction(self) -> tuple[BoundEntry, BoundEntry] | None:
@@ -137,14 +137,14 @@ class EntryOrder:
         if not self.clocks:
             return None
         timed, files = [], []
-        for lines in self._files:
-            own = [(time, bound) for bound in lines if (time := _convert_time(bound.entry.time)) is not None]
+        for lines in self.files:
+            own = [(time, bound) for bound in lines if (time := convert_time(bound.entry.time)) is not None]
             timed += own
             is_timed = len(own) == len(lines)
             files.append(
                 list(enumerate([b for _, b in sorted(own, key=itemgetter(0))] if is_timed else lines))
             )
-        by_time = self.clocks.find_contradiction([sorted(timed, key=itemgetter(0))], self._skew)
+        by_time = self.clocks.find_contradiction([sorted(timed, key=itemgetter(0))], self.skew)
         return by_time or self.clocks.find_contradiction(files)
 
     def _split_file(self, lines: list[BoundEntry]) -> list[list[BoundEntry]]:
@@ -154,7 +154,7 @@ class EntryOrder:
         if len(nodes) == 1 or any(bound.entry.time is None for bound in lines):
             return [lines]
         orders = list(nodes.values())
-        if not self._skew:  # equal times keep the order of the file
+        if not self.skew:  # equal times keep the order of the file
             times = [self._parse_time(bound.entry) for bound in lines]
             orders = [list(heapq.merge(*orders, key=lambda number: (times[number], number)))]
         return [[lines[number] for number in order] for order in orders]
@@ -162,7 +162,7 @@ class EntryOrder:
     def _parse_time(self, entry: LogEntry) -> Decimal | None:
         if entry.time is None:
             return None
-        time = _convert_time(entry.time)
+        time = convert_time(entry.time)
         if time is None:
             raise UsageError(
                 f"{entry.at}: invalid time {format_logged(entry.time)}",
@@ -184,7 +184,7 @@ class EntryOrder:
         if self._ranks:
             ready.sort(key=lambda t: self._ranks[id(self.tracks[t][cut[t]])])
         elif len(ready) > 1:
-            latest = min(self._next_times[t][cut[t]] for t in ready) + self._skew
+            latest = min(self._next_times[t][cut[t]] for t in ready) + self.skew
             ready = [t for t in ready if (time := self._times[t][cut[t]]) is None or time <= latest]
             ready.sort(key=lambda t: (self._next_times[t][cut[t]], cut[t] / self.final_cut[t]))
         if self._pasts:  # no track remains only if salvaged clocks contradict the times, which then prevail
@@ -219,7 +219,7 @@ def _fill_backwards(times: list[Decimal | None]) -> list[Decimal]:
     return filled[::-1]
 
 
-def _convert_time(time: Any) -> Decimal | None:
+def convert_time(time: Any) -> Decimal | None:
     """Return a number exactly, since nanoseconds since 1970 exceed a float's precision, and a timestamp in seconds."""
     if type(time) is int or (type(time) is float and math.isfinite(time)):
         return Decimal(str(time))

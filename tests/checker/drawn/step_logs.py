@@ -21,22 +21,35 @@ def compare_step_log(trial):
         return
     if draws.random() < 0.5:
         draws.choice(lines)["state"]["g"] = draws.randrange(3)
-    infers_steps = draws.random() < 0.5
+    actions = sorted({edge.transition.name for edges in graph.edges for edge in edges})
+    if len(lines) > 1 and draws.random() < 0.5:  # the service never logs one action
+        omitted = draws.choice(lines)["action"]
+        lines = [line for line in lines if line["action"] != omitted] or lines
+    unlogged = draws.sample(actions, draws.randrange(2))
+    logged = draws.choice(([], ["all"]))
     Path("steps.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     verdict = zabcheck.validate(
         "steps.jsonl",
         model=trial.file,
         scope=answer.options,
         variant=trial.case.query.variants,
-        logged=() if infers_steps else "all",
+        unlogged=unlogged,
+        logged=logged,
     ).verdict
-    if _has_matching_run(answer, lines, infers_steps=infers_steps):
+    absent = set() if logged else set(actions) - {line["action"] for line in lines}
+    if _has_matching_run(answer, lines, set(unlogged)):
         expected = "conforms"
+    elif _has_matching_run(answer, lines, absent.union(unlogged)):
+        expected = "inconclusive"
     else:  # a matching run may lie beyond a bound
         expected = (
             "inconclusive" if verdict == "inconclusive" and "bound(" in trial.case.source else "violates"
         )
-    flags = [*trial.select().flags, *["--logged=all"] * (not infers_steps)]
+    flags = [
+        *trial.select().flags,
+        *(f"--unlogged={name}" for name in unlogged),
+        *(f"--logged={name}" for name in logged),
+    ]
     trial.expect(
         "step log", f"zabcheck validate steps.jsonl --model={trial.file} {' '.join(flags)}", verdict, expected
     )
@@ -50,19 +63,18 @@ def _describe_step(graph, edge):
     }
 
 
-def _has_matching_run(answer, lines, *, infers_steps):
-    """Return whether a run without a violation has these steps, and perhaps others of actions that are not logged."""
+def _has_matching_run(answer, lines, inferred):
+    """Return whether a run without a violation has these steps, and perhaps others of the ``inferred`` actions."""
     graph, checked = answer.graph, set(answer.list_with_verdict("holds", "violated"))
     invariants = checked.intersection(answer.list_names("invariant"))
     safe = graph.everything.difference(*map(answer.find_violating, invariants))
     steps = [
         [edge for edge in edges if edge.target in safe and not edge.failed & checked] for edges in graph.edges
     ]
-    logged, states = {line["action"] for line in lines}, safe.intersection(graph.initial)
+    states = safe.intersection(graph.initial)
     for line in lines:
-        if infers_steps:
-            states = find_reachable(
-                states, lambda n: (e.target for e in steps[n] if e.transition.name not in logged)
-            )
+        states = find_reachable(
+            states, lambda n: (e.target for e in steps[n] if e.transition.name in inferred)
+        )
         states = {edge.target for n in states for edge in steps[n] if _describe_step(graph, edge) == line}
     return bool(states)

@@ -149,7 +149,9 @@ def validate(tmp_path):
         paths = [tmp_path / f"{number}.jsonl" for number in range(len(files))]
         for path, lines in zip(paths, files, strict=True):
             path.write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-        return zabcheck.validate(paths, model=build_register(step), logged=["invoke", "reply"], **options)
+        return zabcheck.validate(
+            paths, model=build_register(step), unlogged="take_effect", logged="all", **options
+        )
 
     return run
 

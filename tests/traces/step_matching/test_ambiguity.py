@@ -409,12 +409,12 @@ def test_a_stale_read_that_only_concurrency_explains(clocks, keys, verdict):
     ("second", "text"),
     [
         pytest.param(
-            [step("get", 0, ts=2)],
+            [step("get", 0)],
             "any interleaving of logs/b.jsonl with other files",
             marks=pytest.mark.long,
         ),
         pytest.param(
-            [step("get", 0, time=0), step("get", 0, ts=2)],
+            [step("get", 0, time=0), step("get", 0)],
             "any interleaving of logs/b.jsonl:2 with other files",
             marks=pytest.mark.long,
         ),

@@ -141,12 +141,12 @@ def test_reports_a_faulty_argument_with_its_line(line, message):
 def test_an_unlogged_action_without_a_domain_makes_a_rejection_inconclusive():
     put = call("put", 1, "k", 1)
     outcome = validate(put, logged=())
-    assert outcome.verdict == "conforms"
-    assert "no steps of get, delete, toggle, count were inferred" in outcome.remarks[0]
+    assert (outcome.verdict, outcome.remarks) == ("conforms", ())
     for lines in ([put, call("get", "k", None)], [call("toggle", "k"), put]):
         outcome = validate(*lines, logged="lock_all")
         assert (outcome.verdict, outcome.match.next_at) == ("inconclusive", "t.jsonl:2")
         assert "cannot be inferred" in outcome.reason
+        assert any("`--logged " in remark for remark in outcome.remarks)
         assert validate(*lines).verdict == "violates"
 
 

@@ -8,9 +8,10 @@ track and a state.
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from dataclasses import dataclass
-from itertools import permutations, product
+from itertools import combinations, permutations, product
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -126,6 +127,9 @@ def test_agrees_with_brute_force(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             random.choice(((), ("tick",))),
         )
         is_strict = random.random() < 0.5
+        if seed % 2 and not is_strict:  # the service never logs one action
+            kept = ([line for line in lines if line["action"] != files[0][0]["action"]] for lines in files)
+            files = [lines for lines in kept if lines] or files
         paths = [tmp_path / f"{number}.jsonl" for number in range(len(files))]
         for path, lines in zip(paths, files, strict=True):
             path.write_text("\n".join(map(json.dumps, lines)))
@@ -150,14 +154,34 @@ def test_agrees_with_brute_force(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
             assert reduced.verdict == outcome.verdict, seed
             kinds["reduced"] += 1
         total, violated = len(orders[0]), {finding.property for finding in outcome.findings}
-        assert outcome.verdict == ("conforms" if safe == total else "violates"), seed
+        sufficient = [
+            assumed
+            for size in range(len(unlogged) + 1)
+            for assumed in combinations(sorted(unlogged - {*extra}), size)
+            if any(machine.count_matches(o, {*extra, *assumed}, is_safe=True) == total for o in orders)
+        ]
+        expected = "conforms" if () in sufficient else "inconclusive" if sufficient else "violates"
+        assert outcome.verdict == expected, seed
+        if expected == "inconclusive":
+            named = tuple(sorted(re.findall(r"--unlogged (\w+)", outcome.remedy)))
+            assert named in sufficient, seed
+            assert not any({*other} < {*named} for other in sufficient), seed
+            kinds["undeclared"] += 1
+        if any(remark.startswith("a run that violates") for remark in outcome.remarks):
+            # Only a step of an undeclared action violates the property, which is no evidence against it.
+            assert unlogged - {*extra}, seed
+            assert (outcome.match.matched_steps, violated) == (safe, {"Refinement"}), seed
+            assert safe < longest, seed
+            kinds["assumed violation"] += 1
+            continue
         assert outcome.match.matched_steps == longest, seed
         assert ("Refinement" in violated) == (longest < total), seed
         is_unsafe = safe < longest or machine.initial == [machine.bad_state]
         assert bool(violated - {"Refinement"}) == is_unsafe, seed
         kinds["conforms" if safe == total else "unsafe" if is_unsafe else "rejected"] += 1
     assert min(kinds[kind] for kind in ("conforms", "unsafe", "rejected")) >= 20
-    assert kinds["reduced"] >= 5
+    assert min(kinds["reduced"], kinds["undeclared"]) >= 5
+    assert kinds["assumed violation"]
 
 
 def generate_tracks(machine: Machine, random: Random) -> dict[int, list[Line]]:

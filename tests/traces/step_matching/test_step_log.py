@@ -234,7 +234,9 @@ def test_a_search_without_progress_ends_unless_it_has_a_state_limit(monkeypatch:
     monkeypatch.setattr(model_trace, "process_time", itertools.count(step=25).__next__)
     save("t.jsonl", {"action": "look", "state": {"now": 1000}})
     assert validate("t.jsonl", build_clock()).reason == "60 s passed without a further match"
-    assert validate("t.jsonl", build_clock(), limits=Limits(states=5000)).verdict == "conforms"
+    assert (
+        validate("t.jsonl", build_clock(), limits=Limits(states=5000), unlogged="tick").verdict == "conforms"
+    )
 
 
 def test_a_violation_that_may_be_avoidable_is_inconclusive() -> None:

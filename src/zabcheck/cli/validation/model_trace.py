@@ -39,9 +39,10 @@ def add_model_options(parser: CommandParser) -> None:
     )
     add_option(group, "--model MODEL", "validate against this Python file or built-in model")
     add_option(group, "--variant --bug NAME...", "enable this variant of the model (repeatable)")
-    help_text = "also infer missing steps of this action, or of `all` (default: the actions that no line has)"
+    help_text = "the trace may omit steps of this action, or of `all`, so infer them (repeatable)"
     add_option(group, "--unlogged ACTION...", help_text)
-    add_option(group, "--logged ACTION...", "never infer steps of this action, or of `all` (repeatable)")
+    help_text = "the trace has every step of this action, or of `all`, even if it has none (repeatable)"
+    add_option(group, "--logged ACTION...", help_text)
     help_text = "do not order lines of different nodes whose times differ by at most this much (default: 0)"
     add_option(group, "--clock-skew S", help_text, type=parse_skew)
 

@@ -1,0 +1,221 @@
+"""Keeps an option that the caller has not set from causing a violation.
+
+A model's defaults are chosen to keep a search small, so a correct trace often exceeds them. A guard can use an option
+in any way, and so the test is an experiment: a rejected trace is validated again with other values of the unset
+numbers. The defaults are to blame if a run then matches more of the trace, and they disable one of its steps. An option
+that only changes the effect of a step, or a property, excuses nothing.
+"""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options, validate_scope
+from zabcheck.checker.errors import UsageError
+from zabcheck.checker.exploration.problem import StopSearch
+from zabcheck.checker.exploration.watchdog import run_within_limits
+from zabcheck.traces.step_matching.log_mismatch import format_instance
+from zabcheck.traces.step_matching.log_validation import LogValidation, suppress_input_errors
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from dataclasses import Field
+
+    from zabcheck.checker.dsl.model import Instance
+    from zabcheck.traces.step_matching.binding import OutsideDomainError
+
+    # The options that differ from their defaults.
+    Changes = dict[str, int]
+
+ROUND_VALUES = tuple(10**exponent for exponent in range(1, 7))
+# The least value that stands for an unlimited budget.
+MIN_AMPLE_VALUE = 1000
+# A larger budget may let inferred steps go on for long, so a trial gets only this much more than the rejection took.
+EXTRA_STATES, EXTRA_SECONDS, SECONDS_PER_ENTRY = 1000, 10.0, 0.002
+
+
+def blame_defaults(validation: LogValidation) -> str:
+    """If unset options keep the trace from matching, set `doubt` and return their flags. At a limit, set `stop`."""
+    is_run_of_model = validation.log.header or validation.log.is_event_file  # whose header gives its options
+    if validation.stop or validation.is_matched or is_run_of_model or _is_forced(validation):
+        return ""
+    try:
+        changes, best = _Trials(validation).find_best()
+    except StopSearch as stop:
+        validation.stop = stop
+        return ""
+    if not (changes and (step := _find_disabled_step(validation, best))):
+        return ""
+    flags = " and ".join(map(format_flag, changes))
+    extent = "the trace" if best.is_matched else "more of the trace"
+    validation.doubt = f"the trace needs {format_instance(step)}, and does not fit the default of {flags}"
+    validation.remedy = (
+        f"pass the values that apply to the service; {extent} matches with `{format_flags(changes)}`"
+    )
+    return flags
+
+
+def name_limiting_options(validation: LogValidation, error: OutsideDomainError) -> UsageError:
+    """Return the error, with a hint that names the unset options that enlarge the action's domain."""
+
+    def count_values(each: LogValidation) -> int:
+        return len(
+            {repr(i.named_arguments.get(error.parameter)) for i in each.binder.instances[error.action]}
+        )
+
+    flags = []
+    for option in _list_unset(validation):
+        larger = _create_trial(validation, {option.name: getattr(validation.query.scope, option.name) + 1})
+        if larger and count_values(larger) > count_values(validation):
+            flags.append(format_flag(option.name))
+    if not flags:
+        return error
+    return UsageError(error.message, hint=f"{error.hint}; the domain grows with {' and '.join(flags)}")
+
+
+def _list_unset(validation: LogValidation) -> list[Field[Any]]:
+    query = validation.query
+    options = (option for option in list_options(query.model.scope) if option.name not in query.given)
+    return [option for option in options if type(getattr(query.scope, option.name)) is int]
+
+
+def _create_trial(base: LogValidation, changes: Changes) -> LogValidation | None:
+    """Return a validation with other options that has not run, or ``None`` if the model refuses them."""
+    with suppress(Exception):  # the scope class is the user's code, and may raise anything
+        scope = replace(base.query.scope, **changes)
+        validate_scope(scope)
+        query = replace(base.query, scope=scope)
+        return LogValidation(query, base.log, base.options, base.poll, base.interpretation)
+    return None
+
+
+def _is_forced(validation: LogValidation) -> bool:
+    """Return whether the lines determine every step up to the failure, and none of these steps is disabled."""
+    if validation.unlogged or len(validation.order.tracks) > 1:
+        return False
+    steps = [(node.step, node.bound) for node in validation.matching_run]
+    if (mismatch := validation.mismatch) and not validation.violations:
+        candidates = list(validation.matcher.iter_candidates(mismatch.node.ids, mismatch.bound))
+        if not candidates:
+            return False
+        steps += ((step, mismatch.bound) for step, _ in candidates)
+    return all(
+        bound and not step.choices and len(bound.arguments) == len(step.instance.arguments)
+        for step, bound in steps
+        if step
+    )
+
+
+def _find_disabled_step(base: LogValidation, other: LogValidation) -> Instance | None:
+    """Replay the run of ``other`` in the scope of ``base``. Return the step at which it ends, if that is disabled."""
+    matcher = base.matcher
+    entries = {id(bound.entry): bound for track in base.order.tracks for bound in track}
+    states = set(map(matcher.memoized.intern_state, matcher.evaluator.initial))
+    for node in other.matching_run:
+        bound = node.bound and entries[id(node.bound.entry)]
+        if step := node.step:
+            instances = bound.candidates if bound else base.binder.instances[step.instance.name]
+            same = [
+                i for i in instances if (i.name, i.arguments) == (step.instance.name, step.instance.arguments)
+            ]
+            successors = (pair for ids in states for pair in matcher.iter_successors(ids, same))
+            states = {after for taken, after in successors if taken.choices == step.choices}
+            if not states:
+                return step.instance
+        if bound:
+            states = {ids for ids in states if not any(matcher.iter_differences(ids, bound))}
+            if not states:
+                return None
+    return None
+
+
+class _Trials:
+    """A greedy search for the values of the unset options with which most of the trace matches."""
+
+    def __init__(self, base: LogValidation) -> None:
+        self._base = self._best = base
+        self._changes: Changes = {}
+        self._options = _list_unset(base)
+        self._max_stalled = EXTRA_STATES + 2 * (base.states - base.safe_level)
+        self._max_seconds = (
+            EXTRA_SECONDS + SECONDS_PER_ENTRY * len(base.log.entries) + 2 * (time.monotonic() - base.started)
+        )
+        arguments = (value for track in base.order.tracks for b in track for value in b.arguments.values())
+        self._largest_argument = max((value for value in arguments if type(value) is int), default=0)
+        self._sizes = {option.name for option in self._options if self._is_size(option.name)}
+
+    def find_best(self) -> tuple[Changes, LogValidation]:
+        """Return the changes and their validation. Raise `StopSearch` at one of the caller's limits."""
+        while not self._best.is_matched:
+            if not any(
+                self._adopt(self._changes | move, self._best.safe_level + 1) for move in self._iter_moves()
+            ):
+                break
+        for name in list(self._changes):
+            self._shrink(name)
+        return self._changes, self._best
+
+    def _shrink(self, name: str) -> None:
+        """Restore an option's default, or else lower it to a round value, if as much of the trace still matches."""
+        default, level = getattr(self._base.query.scope, name), self._best.safe_level
+        others = {other: value for other, value in self._changes.items() if other != name}
+        if others and self._adopt(others, level):
+            return
+        for value in sorted({default + 1, *ROUND_VALUES}):
+            if default < value < self._changes[name] and self._adopt(self._changes | {name: value}, level):
+                return
+
+    def _is_size(self, name: str) -> bool:
+        """Return whether the option adds steps, or data to the initial state, so that a large value would be too costly."""
+
+        def measure(validation: LogValidation) -> tuple[int, int, list[Any]]:
+            initial = validation.matcher.evaluator.initial
+            data = [None if type(value) is int else value for value in initial[0]]
+            return sum(map(len, validation.binder.instances.values())), len(initial), data
+
+        larger = _create_trial(self._base, {name: getattr(self._base.query.scope, name) + 1})
+        return larger is None or measure(larger) != measure(self._base)
+
+    def _iter_moves(self) -> Iterator[Changes]:
+        """Yield the changes to try, the likeliest first. Several budgets may refuse the same step."""
+        values = {option.name: getattr(self._best.query.scope, option.name) for option in self._options}
+        ample = {
+            o.name: self._choose_ample(o, values[o.name]) for o in self._options if o.name not in self._sizes
+        }
+        ample = {name: value for name, value in ample.items() if value > values[name]}
+        yield from ({name: value} for name, value in ample.items())
+        if len(ample) > 1:
+            yield ample
+        for option in self._options:
+            name, value = option.name, values[option.name]
+            lowest = max(option.metadata["minimum"], 1)
+            if name in self._sizes:
+                yield from ({name: n} for n in dict.fromkeys((value + 1, value + 2, 2 * value + 1)))
+            if value > lowest and name not in self._changes:  # a guard may also demand at least the value
+                yield {name: value - 1 if name in self._sizes else lowest}
+
+    def _choose_ample(self, option: Field[Any], value: int) -> int:
+        """Return a value that is unlikely to limit the trace. It is no larger, as a model may enumerate up to it."""
+        wanted = 10 * max(value, self._largest_argument, MIN_AMPLE_VALUE // 10)
+        ample = next((n for n in ROUND_VALUES if n >= wanted), max(ROUND_VALUES[-1], 10 * value))
+        return ample if option.metadata["maximum"] is None else min(ample, int(option.metadata["maximum"]))
+
+    def _adopt(self, changes: Changes, level: int) -> bool:
+        """Validate with ``changes``. If at least ``level`` entries match, keep them and return true."""
+
+        def run() -> LogValidation | None:
+            with suppress_input_errors():
+                if trial := _create_trial(self._base, changes):
+                    trial.run_briefly(self._max_stalled, self._max_seconds)
+                return trial
+            return None
+
+        trial = run_within_limits(run, lambda _: None, max_seconds=self._max_seconds)
+        self._base.poll(object())  # a trial that the caller's limit has ended is no evidence
+        if trial is None or trial.safe_level < level:
+            return False
+        self._changes, self._best = changes, trial
+        return True

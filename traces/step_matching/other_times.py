@@ -1,0 +1,124 @@
+"""Finds the keys that may hold the times of lines without ``time``.
+
+A key qualifies by its name, by the form of its values, or because they ascend in the lines of each writer. That is a
+guess, and so such a key never orders the lines for a verdict: it only shows whether the verdict depends on it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from dataclasses import replace
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any
+
+from zabcheck.traces.step_matching.ordering import convert_time
+from zabcheck.traces.step_matching.vector_clocks import AMBIGUOUS_CLOCK_KEYS, CLOCK_KEY
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterator, Sequence
+
+    from zabcheck.traces.step_matching.binding import BoundEntry
+    from zabcheck.traces.step_matching.ordering import EntryOrder
+
+_TIME_NAME = re.compile(r"(^|\.)[\W_]*(t|ts|time|(time|date)_?(stamp|time)?)$", re.IGNORECASE)
+# These also occur in the names of durations and counters.
+_TIME_WORD = re.compile(
+    r"time|stamp|clock|lamport|(^|[\W_])(ts|at|when|now|ticks?|[mnu]s|millis|micros|nanos|secs?|seconds)$",
+    re.IGNORECASE,
+)
+_TIME_TEXT = re.compile(r"\d\d:\d\d:\d\d|\d{4}([-/])\d\d\1\d\d")
+# The seconds from 1970 to 2001.
+MIN_UNIX_TIME = 10**9
+# Threads may write their lines slightly out of order, so one time in this many may descend.
+LINES_PER_DESCENT = 10
+
+
+def iter_time_keys(
+    order: EntryOrder, fields: Container[str], *, includes_counters: bool
+) -> Iterator[tuple[str, ...]]:
+    """Yield each key that may change the order, followed by the keys that stand in for it in lines that lack it.
+
+    ``fields`` are keys that are known to be no times. With ``includes_counters``, a key qualifies if it ascends.
+    """
+    lines = [bound for file in order.files for bound in file]
+    if order.clocks or len({_get_writer(bound) for bound in lines}) < 2:
+        return
+    # By key and writer.
+    values: dict[str, dict[tuple[str, str], list[Any]]] = defaultdict(lambda: defaultdict(list))
+    for bound in lines:
+        for key, value in _list_scalars(bound).items() if bound.entry.time is None else ():
+            if key not in fields:
+                values[key][_get_writer(bound)].append(value)
+    sequences = {key: list(by_writer.values()) for key, by_writer in values.items()}
+    keys = [key for key in values if _resembles_time(key, sequences[key])]
+    is_timed = any(bound.entry.time is not None for bound in lines)
+    for key in values:
+        is_counter = includes_counters and not is_timed and _is_shared_counter(sequences[key])
+        if (key in keys or is_counter) and not _repeats_file_order(order, key):
+            yield (key, *(other for other in keys if other != key))
+
+
+def supply_times(entries: Sequence[BoundEntry], keys: Sequence[str]) -> None:
+    """Give each entry without a time the value of the first of ``keys`` that it has."""
+    for bound in entries if keys else ():
+        if bound.entry.time is None:
+            values = _list_scalars(bound)
+            bound.entry = replace(bound.entry, time=next((values[k] for k in keys if k in values), None))
+
+
+def _get_writer(bound: BoundEntry) -> tuple[str, str]:
+    return bound.entry.file, str(bound.entry.node)
+
+
+def _list_scalars(bound: BoundEntry) -> dict[str, Any]:
+    """Return the numbers and texts of a line that are no arguments or vector clocks, by paths such as ``meta.ts``."""
+    scalars = {}
+    pending = [(key, value) for key, value in bound.entry.other_keys.items() if key not in bound.arguments]
+    for path, value in pending:
+        if isinstance(value, dict) and path not in (CLOCK_KEY, *AMBIGUOUS_CLOCK_KEYS):
+            pending += ((f"{path}.{key}", item) for key, item in value.items())
+        elif type(value) in (int, float, str):
+            scalars[path] = value
+    return scalars
+
+
+def _resembles_time(key: str, sequences: list[list[Any]]) -> bool:
+    first = sequences[0][0]
+    if isinstance(first, str) and convert_time(first) is None:
+        return bool(_TIME_TEXT.search(first))
+    if _TIME_NAME.search(key) or _TIME_TEXT.search(str(first)):
+        return True
+    is_unix_time = (convert_time(first) or 0) >= MIN_UNIX_TIME
+    return (is_unix_time or bool(_TIME_WORD.search(key))) and _ascends(sequences)
+
+
+def _is_shared_counter(sequences: list[list[Any]]) -> bool:
+    """Return whether the numbers ascend, and do not just count the lines of each writer."""
+    if len(sequences) < 2 or max(map(len, sequences)) < 2 or not _ascends(sequences):
+        return False
+    return not any(
+        all(values == list(range(start, start + len(values))) for values in sequences) for start in (0, 1)
+    )
+
+
+def _ascends(sequences: list[list[Any]]) -> bool:
+    """Return whether the values are numbers that grow in the lines of each writer, as far as those show."""
+    numbers = [[n for value in values if (n := convert_time(value)) is not None] for values in sequences]
+    if list(map(len, numbers)) != list(map(len, sequences)):
+        return False
+    steps = [later - earlier for values in numbers for earlier, later in pairwise(values)]
+    is_constant = bool(steps) and not any(steps)
+    return not is_constant and sum(step < 0 for step in steps) * LINES_PER_DESCENT <= len(steps)
+
+
+def _repeats_file_order(order: EntryOrder, key: str) -> bool:
+    """Return whether the trace is one file that is sorted by this key, even if its format is unknown."""
+    if len(order.files) > 1 or order.skew:
+        return False
+    values = [_list_scalars(bound).get(key) for bound in order.files[0]]
+    times = [time for value in values if (time := convert_time(value)) is not None]
+    if len(times) == len(values):
+        return times == sorted(times)
+    texts = [value for value in values if isinstance(value, str)]
+    return len(texts) == len(values) and texts == sorted(texts)
