@@ -160,6 +160,17 @@ def count(s):
     s.n += 1
 """
 
+# Makes a check of `COUNTER` pass.
+PROPERTIES = """
+@model.invariant()
+def bounded(s):
+    return s.n <= s.scope.most
+
+@model.final
+def done(s):
+    return s.n == s.scope.most
+"""
+
 
 @pytest.fixture
 def counter(model_file: Callable[..., Path]) -> Path:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.cli.conftest import COUNTER
+from tests.cli.conftest import COUNTER, PROPERTIES
 from tests.errors import is_one_error
 from zabcheck.checker import native_available
 
@@ -130,7 +130,7 @@ def test_rejects_binary_model_file(zabcheck, tmp_path: Path, content: bytes) -> 
 
 
 def test_prefers_the_model_named_model(zabcheck: Callable[..., Any], counter: Path) -> None:
-    counter.write_text(counter.read_text() + "\nother = Model('other', '', Scope)\n")
+    counter.write_text(counter.read_text() + PROPERTIES + "\nother = Model('other', '', Scope)\n")
     assert zabcheck("check", counter).status == 0
 
 

@@ -20,7 +20,7 @@ pytestmark = pytest.mark.usefixtures("in_tmp_path")
 MODEL = "two-phase-commit --rms 1"
 # The arguments, the exit status, and the start of the output.
 EXAMPLES = {
-    "check": (MODEL, 0, "holds"),
+    "check": ("two-phase-commit --rms 2", 0, "holds"),
     "simulate": ("two-phase-commit --variant hasty --seed 1", 1, "violated"),
     "validate": ("logs", 0, "conforms: logs: healthy"),
     "trace": ("logs", 0, "-- 2026-03-01"),

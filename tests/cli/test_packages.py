@@ -40,6 +40,8 @@ def step(s):
 def three(s):
     return s.node.n == 3
 
+counter.final(three)
+
 def work(client, me):
     client.get("/")
 """

@@ -25,6 +25,7 @@ from zabcheck.checker import (
     require_bound,
     simulate,
 )
+from zabcheck.checker.diagnostics import StopCause
 
 PAGE = (Path(__file__).parents[2] / "docs/for-tlc-users.md").read_text(encoding="utf-8")
 TESTED = set()
@@ -61,10 +62,12 @@ def check(request):
     )
 
 
-def build(*actions, initial=lambda scope: State()):
+def build(*actions, initial=lambda scope: State(), final=None):
     """Each action is a function, or its pairs (x, x') with the keywords of the transition."""
     model = Model("spec", "A specification", Scope)
     model.initial(initial)
+    if final:
+        model.final(final)
     for number, action in enumerate(actions):
         function, keywords = (action, {}) if callable(action) else (move(action[0]), action[1])
         model.transition(name=f"a{number}", **keywords)(function)
@@ -118,7 +121,7 @@ def test_a_read_after_an_assignment_is_primed(check):
         s.y = s.x
         require(s.x <= 2)
 
-    model = build(action)
+    model = build(action, final=at(2))
     model.invariant(name="equal")(lambda s: s.x == s.y <= 2)
     assert (check(model).verdict, check(model).distinct_states) == ("holds", 3)
 
@@ -136,7 +139,7 @@ def test_a_witness_is_the_counterexample_of_the_negation(check, x):
 @row("`[][A]_vars`")
 def test_a_step_property_must_allow_stuttering(check):
     def decide(action, predicate):
-        model = build(action, ([(0, 0)], {}))
+        model = build(action, ([(0, 0)], {}), final=at(2))
         model.step_property(name="p")(predicate)
         return check(model).verdict
 
@@ -189,7 +192,8 @@ def test_leads_to_outlasts_faults(check, kind, actions, faults, leads_to, when):
 )
 def test_fairness(check, keywords, always_enabled, often_enabled):
     for exits, verdict in (([(0, 9), (1, 9)], always_enabled), ([(0, 9)], often_enabled)):
-        model = build(TOGGLE, ([*exits, (0, 0)], keywords))  # a stuttering step is no <<A>>_vars step
+        # A stuttering step is no <<A>>_vars step.
+        model = build(TOGGLE, ([*exits, (0, 0)], keywords), final=at(9))
         model.eventually(name="p")(at(9))
         assert check(model).verdict == verdict
 
@@ -200,7 +204,7 @@ def test_each_instance_is_fair_but_no_option(check):
         require(s.x != 9)
         s.x = 9 if i else 1 - s.x
 
-    instances, options = build(), build(lambda s: act(s, choose((0, 1))))
+    instances, options = build(final=at(9)), build(lambda s: act(s, choose((0, 1))), final=at(9))
     instances.transition(over=lambda scope: (0, 1))(act)
     for model, verdict in ((instances, "holds"), (options, "violated")):
         model.eventually(name="p")(at(9))
@@ -208,7 +212,7 @@ def test_each_instance_is_fair_but_no_option(check):
 
 
 @row("`Assert`, evaluation errors")
-def test_only_an_assertion_of_the_model_is_excused_by_a_later_guard(check):
+def test_only_an_assertion_of_the_model_is_left_undecided_by_a_later_guard(check):
     def raises(s):
         if s.x == 2:
             raise AssertionError
@@ -221,19 +225,21 @@ def test_only_an_assertion_of_the_model_is_excused_by_a_later_guard(check):
     with pytest.raises(ContractError, match="AssertionError") as caught:
         check(build(CHAIN, raises))
     assert len(caught.value.trace.run.steps) == 2
-    model = build(CHAIN, checks)
+    model = build(CHAIN, checks, final=at(2))
     small = model.assertion("small", "x is small.")
-    assert check(model).verdict == "holds"
+    result = check(model)
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.DISCARDED_ASSERTION)
 
 
 @row("Deadlock check")
 def test_deadlocks(check):
-    def decide(*actions):
-        model = build(*actions)
-        model.final(lambda s: False)
+    def decide(*actions, final=lambda s: False):
+        model = build(*actions, final=final)
+        model.invariant(name="small")(lambda s: s.x <= 2)
         return check(model).verdict
 
-    assert check(build(CHAIN)).verdict == "holds"
+    assert decide(CHAIN, final=None) == "incomplete"
+    assert decide(CHAIN, final=at(2)) == "holds"
     assert decide(CHAIN) == "violated"
     assert decide(CHAIN, ([(2, 2)], {})) == "holds"
     assert decide(CHAIN, lambda s: require_bound(False)) == "holds"
@@ -286,7 +292,7 @@ def test_an_ignored_field_adds_no_state(check):
     ids=["stutters", "skips a step", "stutters forever"],
 )
 def test_refinement_allows_stuttering(check, pairs, verdict):
-    model = build((pairs, {}))
+    model = build((pairs, {}), final=at(4))
 
     @model.refines(build(CHAIN))
     def halves(s, scope):
@@ -322,7 +328,7 @@ def test_a_path_may_repeat_an_option_only_if_it_changes_the_state(check, failure
         require(s.x != 1)
         s.x = choose((1, failure - s.x))
 
-    model = build(attempt)
+    model = build(attempt, final=at(1))
     model.leads_to(at(0), at(1), name="p")
     assert check(model).verdict == verdict
 

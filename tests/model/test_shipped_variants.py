@@ -182,6 +182,8 @@ def test_variant_that_only_a_goal_catches_fails_the_check(golden) -> None:
     def at_limit(s: Counter) -> bool:
         return s.value == s.scope.limit
 
+    model.final(lambda s: True)
+
     @model.variant("stuck", "The counter never increments.", caught_by=("at_limit",))
     def disable_increment(scope: CounterScope) -> CounterScope:
         return replace(scope, stuck=True)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.cli.conftest import ROOT
+from tests.cli.conftest import PROPERTIES, ROOT
 from tests.cli.masking import mask_measurements
 from zabcheck.checker import native_available
 
@@ -38,6 +38,8 @@ def initial(scope):
 def count(s):
     require(s.n < 3)
     s.n += 1
+
+model.final(lambda s: True)
 
 @model.invariant(needs={"ghosts": 1})
 def haunted(s):
@@ -127,6 +129,8 @@ def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, go
             require(s.n < 3)
             s.n += 1
 
+        model.final(lambda s: s.n == 3)
+
         @model.goal()
         def far(s):
             return s.n == 9
@@ -140,8 +144,10 @@ def test_unreached_goal_is_a_violation_only_if_selected(zabcheck, model_file, go
 
 @pytest.mark.slow
 def test_deadlock_is_a_violation(zabcheck, model_file, counter: Path, golden_output) -> None:
-    terminating = zabcheck("check", counter, "--verbose", *INTERPRETED)
-    assert terminating.status == 0
+    invariant = "\n@model.invariant()\ndef bounded(s):\n    return s.n <= s.scope.most\n"
+    undeclared = model_file(counter.read_text() + invariant, "undeclared.py")
+    terminating = zabcheck("check", undeclared, "--verbose", *INTERPRETED)
+    assert terminating.status == 3
     golden_output(terminating)
     path = model_file(counter.read_text() + "\n@model.final\ndef done(s):\n    return s.n > 5\n", "final.py")
     stuck = zabcheck("check", path, "--verbose", *INTERPRETED)
@@ -152,7 +158,8 @@ def test_deadlock_is_a_violation(zabcheck, model_file, counter: Path, golden_out
 
 def test_reports_transition_that_never_fires(zabcheck, model_file, counter: Path, golden_output) -> None:
     never = "\n@model.transition()\ndef leap(s):\n    require(s.n > 100)\n    s.n = 0\n"
-    golden_output(zabcheck("check", model_file(counter.read_text() + never), "--verbose", *INTERPRETED))
+    path = model_file(counter.read_text() + PROPERTIES + never)
+    golden_output(zabcheck("check", path, "--verbose", *INTERPRETED))
 
 
 @pytest.mark.slow
@@ -290,7 +297,7 @@ def test_liveness_violation_prints_a_lasso(zabcheck, model_file, golden, engine:
 
 
 def test_no_liveness_skips_liveness_properties(zabcheck, model_file, golden_output, golden_error) -> None:
-    path = model_file(LIVING)
+    path = model_file(LIVING + "\n@model.invariant()\ndef small(s):\n    return s.n <= 3\n")
     outcome = zabcheck("check", path, "--no-liveness")
     assert outcome.status == 0
     golden_output(outcome)

@@ -33,6 +33,7 @@ class State:
 
 model = Model("counter", "counts", Scope)
 model.initial(State)
+model.final(lambda s: s.n >= s.scope.most)
 
 
 @model.transition()
@@ -75,7 +76,6 @@ def test_checks_every_combination(model: str, tmp_path: Path, capsys, golden) ->
     golden(first)
     assert header.split() == ["--most", "--step", "verdict", "states", "time"]
     assert rows[4].split()[:4] == ["3", "1", "violated", "4"]
-    assert rows[6].startswith("  Not covered: deadlocks")
     assert next(row for row in rows if "zabcheck check" in row).endswith(
         f"zabcheck check {model} --most 3 --step 1"
     )
