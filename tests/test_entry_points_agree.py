@@ -57,8 +57,9 @@ class Query:
 
 
 QUERIES = [
-    Query("zab", "holds", {"servers": 2}),
+    Query("two-phase-commit", "holds"),
     Query("zab", "holds", {"servers": 2}, properties=("P1s",)),
+    Query("zab", "incomplete", {"servers": 2}),
     Query(
         "zab",
         "violated",
@@ -68,7 +69,7 @@ QUERIES = [
     ),
     Query("zookeeper", "violated", {"servers": 2}, variant=("ZOOKEEPER-3769",), properties=("Join",)),
     Query("zookeeper", "violated", variant=("ZOOKEEPER-2307",), properties=("EpochFiles",)),
-    Query("zookeeper", "holds", {"quorum": "zoo.cfg", "phases": "election", "release": "3.8.0"}),
+    Query("zookeeper", "incomplete", {"quorum": "zoo.cfg", "phases": "election", "release": "3.8.0"}),
     Query("zookeeper", "incomplete", {"servers": 2, "release": "3.8.0"}, states=10),
     Query("two_phase_commit.py", "violated", variant=("hasty",)),
 ]
@@ -96,7 +97,13 @@ def normalize(result: CheckResult | dict[str, Any]) -> dict[str, Any]:
 
 
 @pytest.mark.slow
-@pytest.mark.long_except("zab-holds0", "zab-holds1", "zab-commitld-forgotten", "two_phase_commit.py-hasty")
+@pytest.mark.long_except(
+    "two-phase-commit-holds",
+    "zab-holds",
+    "zab-incomplete",
+    "zab-commitld-forgotten",
+    "two_phase_commit.py-hasty",
+)
 @pytest.mark.parametrize(
     "query", QUERIES, ids=lambda query: f"{query.model}-{'-'.join(query.variant) or query.verdict}"
 )
@@ -132,7 +139,7 @@ def test_api_cli_and_fixture_agree_on_check(
 
 @pytest.mark.slow
 @pytest.mark.long_cases("all")
-@pytest.mark.parametrize("queries", [[QUERIES[0], *QUERIES[-2:]], QUERIES], ids=["one per verdict", "all"])
+@pytest.mark.parametrize("queries", [[*QUERIES[1:3], *QUERIES[-2:]], QUERIES], ids=["one per verdict", "all"])
 def test_gate_agrees_with_api(queries: list[Query]) -> None:
     """The gate agrees with the API on every verdict, and on the violated property."""
     tables = []
@@ -144,7 +151,8 @@ def test_gate_agrees_with_api(queries: list[Query]) -> None:
         )
         expect = "holds" if query.verdict != "violated" else f"violated by {violated}"
         values = query.options | {"model": query.model, "expect": expect}
-        values.pop("property", None)
+        if query.verdict == "violated":
+            values.pop("property", None)
         tables.append("[[check]]\n" + "".join(f"{name} = {json.dumps(v)}\n" for name, v in values.items()))
     Path("zabcheck.toml").write_text("".join(tables))
     status = main(["gate", "--json", "gate.json", "--quiet"])

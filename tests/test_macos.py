@@ -72,16 +72,17 @@ def await_roles():
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 def test_the_tutorial_checks_replays_and_gates():
-    """This checks the correct protocol with two servers, which changes the output but not the status."""
+    """Of the correct protocol, this checks the guarantee that two servers exercise. That changes only the output."""
     ran = set()
     for command, shown in takewhile(lambda step: not step[0].startswith("zabcheck run"), walk_page(TUTORIAL)):
         if command == "zabcheck check failover":
-            run_as_documented(f"{command} --servers 2", "")
+            run_as_documented(f"{command} --servers 2 --property P1s", "")
         elif command == "zabcheck gate":
             file = Path("zabcheck.toml")
             text = file.read_text(encoding="utf-8")
             file.write_text(
-                text.replace('expect = "holds"', 'servers = 2\nexpect = "holds"'), encoding="utf-8"
+                text.replace('expect = "holds"', 'servers = 2\nproperty = "P1s"\nexpect = "holds"'),
+                encoding="utf-8",
             )
             run_as_documented(command, "")
         else:

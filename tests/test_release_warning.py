@@ -18,14 +18,13 @@ GENERAL_WARNING = "3.9.6 violates a guarantee in other checks"
 @pytest.mark.parametrize(
     ("model", "options", "start"),
     [
-        ("failover", {}, WARNING),
-        ("failover", {"compose": True}, WARNING),
+        ("failover", {"compose": True, "properties": ("CommittedSurvives",)}, WARNING),
         ("failover", {"properties": ("CommittedSurvives",)}, WARNING),
         ("failover", {"properties": ("Integrity",)}, GENERAL_WARNING),
-        ("fle", {}, GENERAL_WARNING),
-        ("fle-voter", {}, GENERAL_WARNING),
+        ("fle", {"properties": ("ElectionTerminates",)}, GENERAL_WARNING),
+        ("fle-voter", {"properties": ("VoteAllowed",)}, GENERAL_WARNING),
     ],
-    ids=["default", "composed", "guarantee", "other property", "election", "voter"],
+    ids=["composed", "guarantee", "other property", "election", "voter"],
 )
 def test_the_warning_is_also_listed_as_not_covered(model, options, start):
     result = zabcheck.check(model, BOUNDS, zabcheck.Options(**options))
@@ -35,11 +34,17 @@ def test_the_warning_is_also_listed_as_not_covered(model, options, start):
     assert [caveat.label for caveat in result.caveats if caveat.text == warning] == ["Warning"]
 
 
+def test_a_check_of_all_properties_warns():
+    result = zabcheck.check("failover", {"release": "3.9.6", "election": "coarse", "discovery": "coarse"})
+    (warning,) = (text for text in result.warnings if "CommittedSurvives is violated by trunc-of" in text)
+    assert (result.verdict, warning in result.not_covered) == ("holds", True)
+
+
 @pytest.mark.parametrize("model", ["zookeeper", "failover"])
 def test_a_gate_that_passes_random_walks_warns(model, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("zabcheck.toml").write_text(
-        f'[[simulate]]\nmodel = "{model}"\nrelease = "3.9.6"\nservers = 2\nwalks = 3\n'
+        f'[[simulate]]\nmodel = "{model}"\nrelease = "3.9.6"\nservers = 2\nwalks = 100\n'
         'property = "CommittedSurvives"\n'
     )
     assert main(["gate", "--github", "--json", "result.json"]) == 0
@@ -54,11 +59,14 @@ def test_the_proposed_fixes_have_no_such_warning():
     assert (result.subject, result.warnings) == ("ZooKeeper with the proposed fixes and --servers 2", ())
 
 
-@pytest.mark.parametrize("command", ["check failover --release 3.9.6 --servers 2 --quiet", "gate"])
+@pytest.mark.parametrize(
+    "command", ["check failover --release 3.9.6 --servers 2 --property CommittedSurvives --quiet", "gate"]
+)
 def test_github_gets_an_annotation_also_from_the_cache(command, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     Path("zabcheck.toml").write_text(
         '[[check]]\nmodel = "failover"\nrelease = "3.9.6"\nservers = 2\nexpect = "holds"\n'
+        'property = "CommittedSurvives"\n'
     )
     for _ in ("searched", "cached"):
         assert main([*command.split(), "--github", "--json", "result.json"]) == 0
@@ -70,7 +78,8 @@ def test_github_gets_an_annotation_also_from_the_cache(command, tmp_path, monkey
 
 
 def test_pytest_prints_the_warning(pytester):
-    pytester.makepyfile(f"def test_release(zabcheck): zabcheck('failover', **{BOUNDS}).holds()")
+    claim = f"zabcheck('failover', property='CommittedSurvives', **{BOUNDS}).holds()"
+    pytester.makepyfile(f"def test_release(zabcheck): {claim}")
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=1)
     assert f"Warning: {WARNING}" in result.stdout.str()
@@ -85,7 +94,7 @@ def test_a_refinement_check_warns(capsys, tmp_path):
 
 
 def test_a_full_screen_keeps_the_warning(capsys):
-    assert main(["check", "zookeeper", "--servers", "2"]) == 0
+    assert main(["check", "zookeeper", "--grain", "coarse", "--discovery", "coarse"]) == 0
     printed = " ".join(capsys.readouterr().out.split())
     assert (
         "Warning: with other bounds, known bugs violate both guarantees and can lose a committed" in printed

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.cli.conftest import COUNTER
+from tests.cli.conftest import COUNTER, PROPERTIES
 from tests.reports.consumers import without_times
 from zabcheck.checker.native_engine.persistence.cache import GATE_RESULTS
 
@@ -36,6 +36,7 @@ if (here / "hold").exists():
     (here / "begun").touch()
     time.sleep(600)
 {COUNTER}
+{PROPERTIES}
 """
 
 GATE = """

@@ -51,11 +51,11 @@ def test_warns_while_the_search_runs(launch, command):
     assert is_running
 
 
-@pytest.mark.long_except("check two-phase-commit --rms 1..3-1")
+@pytest.mark.long_except("check two-phase-commit --rms 2..4-1")
 @pytest.mark.parametrize(
     ("command", "warnings"),
     [
-        ("check two-phase-commit --rms 1..3", 1),
+        ("check two-phase-commit --rms 2..4", 1),
         ("simulate two-phase-commit --variant hasty", 0),  # walks do not use the engine
         ("gate", 1),
         ("check two-phase-commit --engine interpreted", 0),

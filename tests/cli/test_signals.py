@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from tests.checker.agreement import needs_core
-from tests.cli.conftest import COUNTER
+from tests.cli.conftest import COUNTER, PROPERTIES
 from tests.cli.interrupting import run_interrupted
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck.checker import native_available
@@ -258,7 +258,7 @@ def terminating_counter(model_file, monkeypatch):
         for _ in range({signal_count}):
             signal.raise_signal(signal.SIGTERM)
         time.sleep(600)
-"""
+{PROPERTIES}"""
         )
 
     return write

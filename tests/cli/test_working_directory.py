@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import z3
 
-from tests.cli.conftest import COUNTER, ROOT
+from tests.cli.conftest import COUNTER, PROPERTIES, ROOT
 from tests.traces import outages
 from zabcheck.child_process import build_environment
 from zabcheck.implementation.local.ensemble import LocalEnsemble
@@ -35,7 +35,7 @@ def test_gate_imports_only_the_model_and_its_helpers(zabcheck, data, model_file,
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join(["", ".", str(ROOT / "src")]))
     (data / "models").mkdir()
     (data / "helper.py").touch()
-    model_file(f"import helper\n{COUNTER}", "data/models/mine.py")
+    model_file(f"import helper\n{COUNTER}{PROPERTIES}", "data/models/mine.py")
     tables = '[[validate]]\nexpect = "conforms"\nrecordings = "logs"\n'
     tables += '[[check]]\nexpect = "holds"\nmodel = "models/mine.py"\n'
     (data / "gate.toml").write_text(tables, encoding="ascii")

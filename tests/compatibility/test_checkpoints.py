@@ -17,8 +17,9 @@ import pytest
 import zabcheck
 from tests.checker.agreement import TWO_PHASE_COMMIT, facts, native, needs_core
 from tests.compatibility.command_surface import run_json
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Limits, Options, check
-from zabcheck.checker.diagnostics import NoteKind
+from zabcheck.checker.diagnostics import NoteKind, StopCause
 from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.cli.main import main
@@ -44,6 +45,17 @@ STALE = [
     if release.name != RELEASE_0_7 and name.startswith(("zab", "zookeeper", "failover", "fle", "compose"))
     if name != "compose-election"
 ]
+# These searches passed in the release that stored them, although their bounds leave a property vacuous.
+VACUOUS = {
+    "compose": ["P2"],
+    "compose-election": ["P2"],
+    "failover": ["P2"],
+    "fle": ["LeaderUpToDate"],
+    "zab": ["P2"],
+    "zab-symmetry": ["P1s", "P2"],
+    "zookeeper": ["P2"],
+    "zookeeper-abstract": ["P2"],
+}
 
 
 def unpack(name, folder, source=CHECKPOINTS):
@@ -82,6 +94,8 @@ def test_a_search_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
     _, result = run_json(f"{command} {search['limit']}")
     assert f"resumed search at {sum(stored):,} states" in result["notes"]
     assert result["distinct_states"] > sum(stored)
+    if vacuous := VACUOUS.get(SEARCHES[case][1]):
+        expected = expected | {"verdict": "incomplete", "vacuous": vacuous}
     # The index also lists each renamed property under its former name.
     names = {translate_property(name, result["properties"]): name for name in expected["properties"]}
     expected = expected | {"properties": {new: expected["properties"][old] for new, old in names.items()}}
@@ -122,8 +136,8 @@ def test_a_checkpoint_does_not_impose_a_reduction_that_no_longer_applies(monkeyp
     search = prepare(f"{RELEASE_0_7}-failover")
     assert run_json(f"check {search['query']} --resume search")[1]["reductions"]
     monkeypatch.setattr("zabcheck.model.zookeeper.presets.reductions.is_reducible", lambda scope: False)
-    status, result = run_json(f"check {search['query']} --resume search")
-    assert (status, result["reductions"]) == (0, [])
+    _, result = run_json(f"check {search['query']} --resume search")
+    assert (result["verdict"], result["vacuous"], result["reductions"]) == ("incomplete", ["P2"], [])
 
 
 @pytest.mark.slow
@@ -260,7 +274,7 @@ def test_a_checkpoint_of_zookeeper_version_1_is_explained_kept_and_recomputed(tm
     result = check(model, scope, Options(resume=path))
     assert f"version 1 to {model.version}" in result.notes[0]
     assert path.read_bytes() == original
-    assert (result.verdict, result.states_by_depth) == ("holds", native(model, scope).states_by_depth)
+    assert (ignore_vacuity(result), result.states_by_depth) == ("holds", native(model, scope).states_by_depth)
 
 
 @pytest.mark.slow
@@ -301,14 +315,19 @@ def test_an_unknown_name_in_a_checkpoint_imports_nothing(monkeypatch):
 
 @pytest.mark.parametrize(
     ("name", "requeues", "verdict", "states"),
-    [("05ed105f-job-queue", 0, "violated", 73), ("05ed105f-job-queue-requeues", 1, "holds", 81)],
+    [("05ed105f-job-queue", 0, "violated", 73), ("05ed105f-job-queue-requeues", 1, "incomplete", 81)],
 )
 def test_a_checkpoint_of_a_model_with_leads_to_resumes_to_the_corrected_verdict(
     tmp_path, name, requeues, verdict, states
 ):
-    """Written with ``--max-depth 5``. That release counted the same states, but passed both."""
+    """Written with ``--max-depth 5``. That release counted the same states, but passed both.
+
+    The model declares no ends, so the search without a violation is incomplete.
+    """
     model, scope = load_model(NETWORK.with_name("job_queue.py")), {"requeues": requeues}
     resumed = native(model, scope, resume=unpack(name, tmp_path))
     assert f"resumed {tmp_path / 'search'} at 19 states" in resumed.notes
     assert (resumed.verdict, resumed.distinct_states) == (verdict, states)
+    assert resumed.properties["no_job_is_lost"].verdict == ("holds" if requeues else "violated")
+    assert [doubt.cause for doubt in resumed.doubts] == ([StopCause.UNDECLARED_END] if requeues else [])
     assert facts(resumed) == facts(native(model, scope))

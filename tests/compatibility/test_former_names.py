@@ -147,7 +147,7 @@ def test_only_a_generated_test_may_have_former_names(pytester, docstring, outcom
 SMALL = dict(servers=2, restarts=1, variant="restart-loses-accepted-epoch")
 
 def test_revision(zabcheck):
-    zabcheck("zab", servers=2, revision=1).holds()
+    zabcheck("zab", servers=2, revision=1, property="P1s").holds()
 
 def test_property(zabcheck):
     zabcheck("zab", **SMALL).violated_by("EpochOrder")

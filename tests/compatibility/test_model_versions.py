@@ -93,7 +93,8 @@ def test_random_walks_match_the_recorded_version(rewrite, case):
 @pytest.mark.parametrize("name", MODEL_NAMES)
 def test_the_default_search_matches_the_recorded_version(rewrite, name):
     model = shipped(name)
-    result = native(model, None, liveness=False, limits=Limits(depth=40))
+    scope = {"timeouts": 1, "epochs": 2} if name == "zab" else None  # its defaults, which a check would raise
+    result = native(model, scope, liveness=False, limits=Limits(depth=40))
     decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
     counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
     compare_with_record(

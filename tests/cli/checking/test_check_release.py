@@ -9,6 +9,7 @@ from itertools import islice
 import pytest
 
 import zabcheck as api
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options
 from zabcheck.checks import release as release_check
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, find_bug
@@ -169,7 +170,7 @@ def test_the_bugs_that_need_a_second_server_are_cataloged():
 def test_a_search_of_one_server_does_not_find_a_bug_that_needs_a_second(name):
     scope = {"servers": 1, "observers": 0, "absent": 0, "reconfigurations": 0}
     result = api.check("zookeeper", scope, Options(workers=1), variant=name)
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
 
 
 @pytest.mark.parametrize("name", ["zoo.cfg.dynamic.100000000", "servers.cfg"])
@@ -334,4 +335,4 @@ def test_a_checkpoint_opens_with_a_release_that_it_stored_as_the_predecessor(tmp
     api.check("fle", scope | {"release": stored}, Options(checkpoint=path, limits=api.Limits(states=20)))
     resumed = api.check("fle", scope | {"release": given}, Options(resume=path))
     assert resumed.notes[0].startswith("resumed")
-    assert (resumed.verdict, resumed.scope["release"]) == ("holds", given)
+    assert (ignore_vacuity(resumed), resumed.scope["release"]) == ("holds", given)

@@ -19,7 +19,7 @@ def wide_terminal(isolated_cache, in_tmp_path, monkeypatch):
 
 def test_every_report_of_a_pass_gives_both_parts_and_the_assumptions(zabcheck):
     reports = ("--json", "r.json", "--html", "r.html", "--junit", "r.xml", "--markdown", "r.md")
-    outcome = zabcheck(*COMPOSE, "--servers", "2", *reports)
+    outcome = zabcheck(*COMPOSE, *reports)
     result = json.loads(Path("r.json").read_bytes())
     assert outcome.status == 0
     assert "(compositional check)" in outcome.out.splitlines()[0]

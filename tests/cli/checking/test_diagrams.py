@@ -63,10 +63,8 @@ def test_charts_do_not_depend_on_worker_count(capsys: pytest.CaptureFixture[str]
 @pytest.mark.slow
 def test_exported_witness_validates_unless_altered(zabcheck, golden_output) -> None:
     zab = ["check", "zab", "--servers", "2", "--transactions", "1", "--epochs", "1", "--quiet"]
-    assert (
-        zabcheck(*zab, "--witness", "CommittedEverywhere", "--json", "w.json", "--export", "w.jsonl").status
-        == 0
-    )
+    goal = ["--property", "CommittedEverywhere", "--witness", "CommittedEverywhere"]
+    assert zabcheck(*zab, *goal, "--json", "w.json", "--export", "w.jsonl").status == 0
     lines = Path("w.jsonl").read_text(encoding="utf-8").splitlines()
     steps = json.loads(Path("w.json").read_bytes())["witness"]["steps"]
     assert [json.loads(line).get("transition") for line in lines] == [None, *(s["transition"] for s in steps)]

@@ -1,4 +1,4 @@
-"""The presets `failover` and `fle`, and vacuous passes, as the command line reports them."""
+"""The presets `failover` and `fle`, and vacuous checks, as the command line reports them."""
 
 import json
 import re
@@ -179,7 +179,7 @@ def test_the_serving_start_refines_the_proved_protocol(zabcheck):
 def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     reports = ("--json", "r.json", "--junit", "r.xml", "--sarif", "r.sarif", "--markdown", "r.md", "--github")
     outcome = zabcheck("check", *SMALL, "--crashes", 0, "--liveness", "off", *reports)
-    assert outcome.status == 0
+    assert outcome.status == 3
     golden_output(replace(outcome, err=""))  # the annotations contain source line numbers
     assert read_json("r.json")["vacuous"] == ["P1s", "P2"]
     skipped = ET.parse("r.xml").find(".//testcase[@name='P2']/skipped")  # noqa: S314 - our own file
@@ -194,9 +194,9 @@ def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
 
 @pytest.mark.slow
 def test_only_a_write_exercises_committed_eventually(zabcheck):
-    for writes, vacuous in ((0, ["CommittedEventually"]), (1, [])):
-        selection = ("--servers", 2, "--property", "CommittedEventually")
-        assert zabcheck("check", *SMALL, *selection, "--transactions", writes, "--json", "r.json").status == 0
+    for writes, status, vacuous in ((0, 3, ["CommittedEventually"]), (1, 0, [])):
+        selection = ("--servers", 2, "--property", "CommittedEventually", "--transactions", writes)
+        assert zabcheck("check", *SMALL, *selection, "--json", "r.json").status == status
         assert read_json("r.json")["vacuous"] == vacuous
 
 
@@ -220,32 +220,33 @@ def increment(s):
     require(s.count < 2)
     s.count += 1
 
+model.final(lambda s: s.count == 2)
 model.goal(name="large")(lambda s: s.count == 5)
 model.invariant(name="bounded", exercised_by="large")(lambda s: s.count < 7)
 """
 
 
 @pytest.mark.slow
-def test_a_pass_without_guarantees_is_vacuous_if_any_property_is(zabcheck):
+def test_a_check_without_guarantees_is_incomplete_if_any_property_is_vacuous(zabcheck):
     exercised = 'model.invariant(name="natural")(lambda s: s.count >= 0)\n'
     for name, more in (("alone.py", ""), ("beside.py", exercised)):
         Path(name).write_text(VACUOUS_MODEL + more, encoding="utf-8")
-        assert zabcheck("check", name, "--json", "r.json").status == 0
+        assert zabcheck("check", name, "--json", "r.json").status == 3
         assert read_json("r.json")["vacuous"] == ["bounded"]
 
 
 @pytest.mark.slow
-def test_the_gate_passes_a_vacuous_check_with_a_warning(zabcheck, tmp_path, golden):
+def test_the_gate_leaves_a_vacuous_check_undecided(zabcheck, tmp_path, golden):
     table = (
         '[[check]]\nmodel = "zab"\nservers = 2\nepochs = 1\ntimeouts = 0\nproperty = "UncommittedDiscarded"\n'
     )
     (tmp_path / "zabcheck.toml").write_text(f'{table}expect = "holds"\n', encoding="utf-8")
     for _ in ("computed", "cached"):
         outcome = zabcheck("gate", "--json", "gate.json", "--junit", "gate.xml", "--github")
-        assert outcome.status == 0
+        assert outcome.status == 3
         golden(outcome.out.splitlines()[0])
         (cell,) = read_json("gate.json")["cells"]
-        assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("passed", ["P2"], 1)
+        assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("undecided", ["P2"], 1)
         assert "::warning " in outcome.err
         assert "vacuous: UncommittedDiscarded" in ET.parse("gate.xml").find(".//skipped").get("message")  # noqa: S314
 
@@ -347,9 +348,15 @@ def test_other_variants_take_the_bounds_of_the_base_model(preset):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("options", "is_ticked"), [("failover --election coarse", True), ("fle", False)])
+@pytest.mark.parametrize(
+    ("options", "is_ticked"),
+    [
+        ("failover --election coarse --discovery coarse", True),
+        ("fle --servers 2 --property ElectionTerminates", False),
+    ],
+)
 def test_pass_of_a_release_names_its_bugs_in_the_ticked_guarantees(zabcheck, options, is_ticked):
-    query = *options.split(), "--servers", "2", "--release", "3.9.5"
+    query = *options.split(), "--release", "3.9.5"
     assert zabcheck("check", *query, "--json", "result.json").status == 0
     gaps = " ".join(read_json("result.json")["not_covered"])
     for text in (

@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 SERVERS = "".join(f"server.{n}=zk{n}:2888:3888\n" for n in (1, 2, 5))
 GROUPS = SERVERS + "group.1=1:2:5\nweight.1=3\n"
 SMALL = ("check", "zookeeper", "--quorum", "zoo.cfg", "--phases", "election", "--quiet")
+ELECTED = ("--property", "LeaderElected", "--witness", "LeaderElected")
 
 
 @pytest.fixture
@@ -25,8 +26,8 @@ def cfg(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.slow
 def test_uses_the_configured_server_ids(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(SERVERS + "server.4=zk4:2888:3888:observer\n")
-    outcome = zabcheck(*SMALL, "--witness", "LeaderElected", "--json", "-")
-    assert (outcome.status, outcome.err) == (0, "zabcheck: warning: 39 of 45 transitions never fired\n")
+    outcome = zabcheck(*SMALL, *ELECTED, "--json", "-")
+    assert (outcome.status, outcome.err) == (0, "")
     result = json.loads(outcome.out)
     assert {"servers": 3, "observers": 1, "quorum": "zoo.cfg"}.items() <= result["scope"].items()
     fields = [
@@ -39,14 +40,14 @@ def test_uses_the_configured_server_ids(zabcheck: Callable[..., Any], cfg: Path)
 def test_weights_determine_the_quorums(zabcheck, cfg: Path, golden_output, golden_error) -> None:
     """Server 1 has more than half of the weight, so it alone is a quorum and the other two together are not."""
     cfg.write_text(GROUPS)
-    golden_output(zabcheck(*SMALL[:-1], "--witness", "LeaderElected"))
+    golden_output(zabcheck(*SMALL[:-1], *ELECTED))
     golden_error(zabcheck(*SMALL, "--absent", 1))
 
 
 @pytest.mark.slow
 def test_accepts_bounds_that_match_the_configuration(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(SERVERS)
-    assert zabcheck(*SMALL, "--servers", 3, "--observers", 0).status == 0
+    assert zabcheck(*SMALL, *ELECTED, "--servers", 3, "--observers", 0).status == 0
 
 
 @pytest.mark.slow

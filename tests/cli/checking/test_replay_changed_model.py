@@ -101,7 +101,8 @@ def test_a_shallower_violation_does_not_hide_the_stored_one(zabcheck, record):
 @pytest.mark.slow
 @pytest.mark.parametrize(("options", "status"), [((), 1), (("--no-liveness",), 0)])
 def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, status):
-    stored, model = record(FIX, "check", *options, source=SOURCE.replace("model.goal", "model.eventually"))
+    source = SOURCE.replace("model.goal", "model.eventually") + "model.final(lambda s: True)\n"
+    stored, model = record(FIX, "check", *options, source=source)
     assert zabcheck("check", model, *options).status == status
     assert zabcheck("replay", stored, "--model", model).status == status
 

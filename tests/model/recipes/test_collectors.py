@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from tests.conformance.recipes.test_replay import find_counterexample
+from tests.verdicts import ignore_vacuity
 from zabcheck import check
 from zabcheck.checker import Options
 from zabcheck.checker.stepping.stepper import Stepper
@@ -34,7 +35,7 @@ SMALLEST = {"clients": 2, "sources": 1}
 )
 def test_property_holds(name: str, scope: dict[str, Any]) -> None:
     result = check("collectors", scope)
-    assert (result.verdict, result.properties[name].verdict) == ("holds", "holds")
+    assert (ignore_vacuity(result), result.properties[name].status) == ("holds", "exercised")
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.model.zookeeper.test_remedies import COARSE, Run
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check, choose
 from zabcheck.cli.main import main
 from zabcheck.conformance.in_process.replay import replay_in_process
@@ -173,7 +174,7 @@ def test_a_missing_trunc_violates_the_guarantee_exactly_where_it_is_exercised(na
     pinned = {"servers": 3, "transactions": 1, "crashes": 1, "epochs": 3, "election": "coarse"}
     scope = {"release": "fixed", **pinned, **COARSE, **bounds}
     status = check(shipped(name), scope, GUARANTEE).properties["P2"].status
-    verdict = check(shipped(name), scope, GUARANTEE, variant="no-trunc").verdict
+    verdict = ignore_vacuity(check(shipped(name), scope, GUARANTEE, variant="no-trunc"))
     assert (status, verdict) == (("exercised", "violated") if is_exercised else ("vacuous", "holds"))
 
 

@@ -8,6 +8,7 @@ import zabcheck
 import zabcheck.checks.reduction
 from tests.checker.agreement import facts, needs_core, verdicts
 from tests.model.zookeeper.test_composition import collect
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Limits, Options, UsageError, check
 from zabcheck.checker.counterexample.replay import replay_trace
 from zabcheck.checker.diagnostics import NoteKind
@@ -94,7 +95,7 @@ def test_duplicates_reach_no_further_goal(bounds, counts):
 )
 def test_a_pass_uses_only_the_reductions_that_preserve_its_properties(bounds, options, names):
     reduced, unreduced = (run(SMALL | bounds, **options) for run in (check_reduced, check_unreduced))
-    assert (reduced.verdict, reduced.model, reduced.reductions) == ("holds", "failover", names)
+    assert (ignore_vacuity(reduced), reduced.model, reduced.reductions) == ("holds", "failover", names)
     assert verdicts(reduced) == verdicts(unreduced)
     assert (reduced.distinct_states < unreduced.distinct_states) == bool(names)
 
@@ -251,7 +252,7 @@ def test_a_settled_server_that_exits_turns_the_reductions_off(monkeypatch):
 def test_a_violation_that_needs_a_duplicate_becomes_an_assumption(monkeypatch):
     monkeypatch.setattr(reductions, "_is_quiet", lambda _: own_round.check(False, lambda: "a duplicate"))
     result = check_reduced(SMALL, liveness=False)
-    assert (result.verdict, result.reductions) == ("holds", ())
+    assert (ignore_vacuity(result), result.reductions) == ("holds", ())
     assert result.assumptions == ("no vote is delivered twice, which would violate OwnRound",)
 
 

@@ -3,6 +3,7 @@
 import pytest
 
 import zabcheck
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options
 from zabcheck.checker.counterexample.recovery import Continuation, search_continuations
 from zabcheck.checker.dsl.scope import format_flags
@@ -28,13 +29,20 @@ ADDITION = {
 }
 
 
-@pytest.mark.parametrize("properties", [(), ("Recovery",), ("Deadlock",)])
+@pytest.mark.parametrize("properties", [("Recovery",), ("Deadlock",)])
 @pytest.mark.parametrize(("grain", "is_reached"), [("fine", True), ("coarse", False)])
 def test_a_pass_says_whether_it_used_the_exemption(properties, grain, is_reached):
     result = zabcheck.check("zookeeper", ADDITION | {"grain": grain}, Options(properties))
     assert result.verdict == "holds"
     assert any("reconfig-joiner-ahead" in gap for gap in result.not_covered) == is_reached
     assert serialize_check_result(result)["not_covered"] == result.not_covered
+
+
+@pytest.mark.parametrize(("grain", "is_reached"), [("fine", True), ("coarse", False)])
+def test_a_check_of_all_properties_says_whether_it_used_the_exemption(grain, is_reached):
+    result = zabcheck.check("zookeeper", ADDITION | {"grain": grain})
+    assert ignore_vacuity(result) == "holds"
+    assert any("reconfig-joiner-ahead" in caveat.text for caveat in result.caveats) == is_reached
 
 
 def test_the_variant_shows_the_exempt_trace():

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.checker.agreement import needs_core
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.protocol import leader, learner, reconfiguration
@@ -107,7 +108,7 @@ def test_fixed_holds_in_reconfigurations_that_fail_without_its_remedies(
     bounds, variants, failures, monkeypatch
 ):
     result = check(shipped("failover"), bounds)
-    assert (result.verdict, result.properties["Reconfigured"].verdict) == ("holds", "reached")
+    assert (ignore_vacuity(result), result.properties["Reconfigured"].verdict) == ("holds", "reached")
     count_demoted_followers(monkeypatch)
     for name in failures:
         assert result.properties[name].verdict == "holds"

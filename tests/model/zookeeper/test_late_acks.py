@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.model.zookeeper.test_remedies import COARSE, Run
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.conformance.in_process.replay import explain_unsupported
@@ -17,7 +18,7 @@ DELIVERY = "leader_process_late_ack(3, 1)"
 @pytest.mark.slow
 def test_fixed_holds_with_a_late_ack() -> None:
     result = check(model, LATE_ACK, Options(workers=1))
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
     assert result.transitions["leader_process_late_ack"].fired
 
 

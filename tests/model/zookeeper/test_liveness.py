@@ -3,6 +3,7 @@
 import pytest
 
 from tests.checker.agreement import needs_core, verdicts
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.model import shipped
@@ -54,7 +55,7 @@ def test_an_ensemble_whose_new_leaders_resign_does_not_pass(monkeypatch, electio
 )
 def test_eventual_recovery_is_opt_in_where_elections_can_fail(election, verdict):
     result = check(shipped("failover"), SMALL | {"election": election})
-    assert (result.verdict, verdicts(result)["RecoversEventually"]) == ("holds", verdict)
+    assert (ignore_vacuity(result), verdicts(result)["RecoversEventually"]) == ("holds", verdict)
 
 
 @pytest.mark.long_cases("failover")

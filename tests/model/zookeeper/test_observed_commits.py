@@ -44,7 +44,7 @@ def test_p1s_is_exercised_although_no_commit_is_reported(monkeypatch, is_observe
         EnsembleOutbox, "observe", lambda out, event: isinstance(event, TxnCommitted) or observe(out, event)
     )
     result = check_p1s(monkeypatch, is_observed)
-    assert (result.verdict, "P1s" in result.vacuous) == ("holds", is_vacuous)
+    assert (result.verdict, "P1s" in result.vacuous) == ("incomplete" if is_vacuous else "holds", is_vacuous)
 
 
 def test_a_discarded_proposal_that_is_served_violates_p2_and_not_p1s():

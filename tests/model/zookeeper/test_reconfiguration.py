@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.cli.main import main
 from zabcheck.model.configuration import CHANGE_KINDS
@@ -25,7 +26,7 @@ SMALL |= {"grain": "coarse", "discovery": "coarse"}
 )
 def test_each_kind_of_change_is_safe_and_reachable(bounds: dict[str, Any]) -> None:
     result = check(model, SMALL | bounds, Options(workers=2))
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
     assert result.properties["Reconfigured"].verdict == "reached"
 
 

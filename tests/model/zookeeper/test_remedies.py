@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck import validate
 from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -139,7 +140,7 @@ def test_late_follower_activates_the_committed_change_and_not_the_pending_one() 
 )
 def test_two_changes_are_safe(change: str, crashes: int) -> None:
     scope = {"release": "fixed", "reconfigurations": 2, "transactions": 0, **COARSE}
-    assert check(model, scope | {"change": change, "crashes": crashes}).verdict == "holds"
+    assert ignore_vacuity(check(model, scope | {"change": change, "crashes": crashes})) == "holds"
 
 
 @pytest.mark.slow

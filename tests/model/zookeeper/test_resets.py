@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.model.zookeeper import Scope, model
 
@@ -17,7 +18,7 @@ SMALL: dict[str, Any] = {"election": "fine", "phases": "election", "servers": 2,
 @pytest.mark.parametrize("resets", [0, 1])
 def test_resets_occur_only_within_their_bound(resets: int) -> None:
     result = check(model, Scope(release="fixed", **SMALL, resets=resets), Options(workers=1))
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
     assert bool(result.transitions["election_connection_reset"].fired) == bool(resets)
 
 

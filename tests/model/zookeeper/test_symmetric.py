@@ -6,6 +6,7 @@ import pytest
 
 from tests.checker.agreement import needs_core
 from tests.model.zookeeper.test_composition import collect, compose, list_verdicts, project_histories
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.diagnostics import NoteKind
 from zabcheck.checks import composition as runner
@@ -45,7 +46,7 @@ def get_claim(result):
 )
 def test_the_orbits_account_for_every_unreduced_state(bounds):
     whole, reduced = (check(*make_symmetric(**bounds), Options(symmetry=flag)) for flag in (False, True))
-    assert (reduced.verdict, reduced.depth) == ("holds", whole.depth)
+    assert (ignore_vacuity(reduced), reduced.depth) == ("holds", whole.depth)
     assert reduced.distinct_states < reduced.symmetric_states == whole.distinct_states
     assert {name: p.verdict for name, p in reduced.properties.items()} == {
         name: p.verdict for name, p in whole.properties.items()
@@ -79,7 +80,11 @@ def test_any_leader_reaches_all_histories_of_eligible_leaders():
 
 def test_a_pass_is_that_of_the_symmetric_search_and_covers_safety_only():
     result = compose({**SMALL, "servers": 2})
-    assert (result.verdict, result.model, get_claim(result)) == ("holds", "failover", runner.SYMMETRIC_CLAIM)
+    assert (ignore_vacuity(result), result.model, get_claim(result)) == (
+        "holds",
+        "failover",
+        runner.SYMMETRIC_CLAIM,
+    )
     assert result.symmetric_states > result.distinct_states
     assert result.properties["Recovery"].verdict == "not checked"
 
@@ -96,7 +101,11 @@ def test_a_pass_is_that_of_the_symmetric_search_and_covers_safety_only():
 )
 def test_eligible_leaders_decide_what_the_symmetric_search_cannot(scope, options):
     result = compose({**SMALL, "servers": 2, **scope}, **options)
-    assert (result.verdict, get_claim(result), result.symmetric_states) == ("holds", runner.ZAB_CLAIM, None)
+    assert (ignore_vacuity(result), get_claim(result), result.symmetric_states) == (
+        "holds",
+        runner.ZAB_CLAIM,
+        None,
+    )
 
 
 def test_a_violation_that_needs_an_ineligible_leader_is_not_reported():

@@ -22,6 +22,6 @@ def test_fixed_is_safe_with_three_faults(crashes, partitions, timeouts):
     # The initial leader has epoch 2, so each fault can lead to a new epoch.
     scope = {"crashes": crashes, "partitions": partitions, "timeouts": timeouts, "epochs": 2 + FAULTS}
     result = compose({"release": "fixed", "transactions": 1, **scope}, workers=1)
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
     for goal in ("TwoEpochsEstablished", "OldProposalCommitted", "OrphanDiscarded"):
         assert result.properties[goal].verdict == "reached"

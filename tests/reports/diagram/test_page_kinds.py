@@ -50,7 +50,7 @@ KINDS: dict[str, tuple[Callable[[Path], tuple[str, ...]], int]] = {
         lambda _: ("check", "zab", "--variant", "leader-keeps-its-history", "--property", "P1s", "--quiet"),
         1,
     ),
-    "holds": (lambda _: ("check", "zab", *SMALL, "--quiet"), 0),
+    "holds": (lambda _: ("check", "zab", "--servers", "2", "--property", "P1s", "--quiet"), 0),
     "walked": (lambda _: ("simulate", "zab", *SMALL, "--walks", "3", "--quiet"), 3),
     "demo": (lambda _: ("demo", "orphan-discarded"), 0),
     "incident": (lambda _: ("validate", LOST_WRITE, "--quiet"), 1),

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Options, check
 from zabcheck.checker.counterexample.replay import build_violation_context
 from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
@@ -36,7 +37,7 @@ def list_catalog_errors(scope, guarantee):
     result = check(model, scope, Options((guarantee,), workers=1))
     named = [bug for bug in bug_attribution.BUGS if bug.name in {each.name for each in result.known_bugs}]
     if (trace := result.counterexample) is None:
-        assert result.verdict == "holds"
+        assert ignore_vacuity(result) == "holds"
         return []
     faults = sum(step.fault for step in trace.steps)
     if not named or len(named[0].faults) > faults:

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Limits, Options, UsageError, check
 from zabcheck.checker.dsl.model import PropertyKind
 from zabcheck.model.quorums import Group, Hierarchical
@@ -120,5 +121,5 @@ def test_an_election_ends_without_the_servers_that_are_down() -> None:
     """Undelivered votes to stopped servers must not keep a server from resending to the others."""
     bounds = {"servers": 5, "absent": 2, "crashes": 0, "election": "fine", "phases": "election", "rounds": 2}
     result = check_fixed(bounds)
-    assert result.verdict == "holds"
+    assert ignore_vacuity(result) == "holds"
     assert result.properties["LeaderElected"].verdict == "reached"
