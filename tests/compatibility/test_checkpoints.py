@@ -20,6 +20,7 @@ from tests.compatibility.command_surface import run_json
 from tests.verdicts import ignore_vacuity
 from zabcheck.checker import Limits, Options, check
 from zabcheck.checker.diagnostics import NoteKind, StopCause
+from zabcheck.checker.exploration.pass_rule import UNDECLARED_END
 from zabcheck.checker.native_engine.persistence.files import ValueUnpickler
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.cli.main import main
@@ -45,7 +46,7 @@ STALE = [
     if release.name != RELEASE_0_7 and name.startswith(("zab", "zookeeper", "failover", "fle", "compose"))
     if name != "compose-election"
 ]
-# These searches passed in the release that stored them, although their bounds leave a property vacuous.
+# These searches passed in the release that stored them, despite a vacuous property or an undeclared end.
 VACUOUS = {
     "compose": ["P2"],
     "compose-election": ["P2"],
@@ -55,6 +56,10 @@ VACUOUS = {
     "zab-symmetry": ["P1s", "P2"],
     "zookeeper": ["P2"],
     "zookeeper-abstract": ["P2"],
+}
+DOUBTS = {name: {"verdict": "incomplete", "vacuous": names} for name, names in VACUOUS.items()} | {
+    name: {"verdict": "incomplete", "reason": UNDECLARED_END.detail}
+    for name in ("network", "network-symmetry")
 }
 
 
@@ -94,8 +99,7 @@ def test_a_search_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
     _, result = run_json(f"{command} {search['limit']}")
     assert f"resumed search at {sum(stored):,} states" in result["notes"]
     assert result["distinct_states"] > sum(stored)
-    if vacuous := VACUOUS.get(SEARCHES[case][1]):
-        expected = expected | {"verdict": "incomplete", "vacuous": vacuous}
+    expected = expected | DOUBTS.get(SEARCHES[case][1], {})
     # The index also lists each renamed property under its former name.
     names = {translate_property(name, result["properties"]): name for name in expected["properties"]}
     expected = expected | {"properties": {new: expected["properties"][old] for new, old in names.items()}}

@@ -108,7 +108,7 @@ INVALID_RESULTS = {
     "not an object": "[]",
     "no trace": make_result(counterexample=None),
     "malformed trace": make_result(counterexample={"initial": 3}),
-    "unknown initial state": make_result(),
+    "unknown initial state": make_result(scope={"timeouts": 1, "epochs": 2}),
     "unknown model": make_result(model="mine"),
     "unknown scope option": make_result(scope={"x": 1}),
 }
