@@ -40,7 +40,7 @@ class State:
 
 
 def build(predicate, kind="invariant"):
-    """Return the model with ``predicate`` as its only property. It has about ``3 ** n`` states."""
+    """Return the model with ``predicate`` as its property, and any end. It has about ``3 ** n`` states."""
     model = Model("forms", "counters", Scope)
 
     @model.initial
@@ -57,6 +57,7 @@ def build(predicate, kind="invariant"):
         if s.x[i] == 2:
             s.done.add(i)
 
+    model.final(lambda _: True)
     getattr(model, kind)(name="p")(predicate)
     return model
 
@@ -364,6 +365,7 @@ class Peers:
 
 
 symmetric = Model("symmetric", "interchangeable counters", Scope)
+symmetric.final(lambda _: True)
 
 
 @symmetric.identities

@@ -251,6 +251,7 @@ def all_can_arrive(s: Wire) -> bool:
     return s.arrived == s.scope.size
 
 
+wire.final(all_arrived)
 wire.variant("bad", "every transmission may be lost", caught_by=("all_arrived",))(break_it)
 
 # -- two-phase commit, which blocks if the coordinator does not recover --

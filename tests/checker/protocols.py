@@ -243,6 +243,8 @@ def own_secret(s: Village, a: int) -> bool:
     return all(a in s.knows[a][c] for c in (0, 1))
 
 
+gossip.final(everybody_knows_everything)
+
 # -- lottery: several initial states, nested choices, assertions --
 
 
@@ -282,6 +284,8 @@ def draw_nothing(s: Drum) -> None:
 def reversed_order(s: Drum) -> bool:
     return s.drawn == (2, 1, 0)
 
+
+lottery.final(lambda s: not s.balls)
 
 # -- switches: more transitions and properties than fit a machine word --
 
@@ -373,4 +377,5 @@ def all_nines(s: Odometer) -> bool:
     return all(wheel.digit == DIGITS - 1 for wheel in s.wheels.values())
 
 
+odometer.final(all_nines)
 odometer.variant("endless", "9 is followed by 0")(break_it)

@@ -46,9 +46,10 @@ class State:
 
 
 def build(predicate):
-    """Return the model with ``predicate`` as its only property."""
+    """Return the model with ``predicate`` as its property, and any end."""
     model = Model("messages", "ballots and replies", Scope)
     model.identities(lambda _: IDS)
+    model.final(lambda _: True)
 
     @model.initial
     def initial(scope):

@@ -180,6 +180,7 @@ def build_model(source: str) -> checker.Model:
     model.initial(lambda scope: names["initial"]())
     model.transition(over=lambda scope: ARGUMENTS)(names["step"])
     model.invariant()(names["invariant"])
+    model.final(lambda _: True)
     return model
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.checker.agreement import needs_core
+from tests.checker.agreement import needs_core, verdicts
 from tests.checker.user_models import check_source, expect_refusal
 
 CLASSES = """
@@ -60,9 +60,10 @@ def take(s):
 model.goal(name="next_is")(lambda s: s.net.next_is({kind}))
 model.goal(name="of")(lambda s: s.sent.of({kind}))
 model.goal(name="taken")(lambda s: s.sent and not s.net)
+model.final(lambda s: s.x == 3)
 """
-    result = check_source(tmp_path, CLASSES + source)
-    assert {p.verdict for p in result.properties.values()} == {"reached" if is_instance else "unreached"}
+    goals = dict.fromkeys(("next_is", "of", "taken"), "reached" if is_instance else "unreached")
+    assert verdicts(check_source(tmp_path, CLASSES + source)) == goals | {"Deadlock": "holds"}
 
 
 @pytest.mark.parametrize("message", ["None", "0", "False", "''", "()"])
@@ -172,6 +173,7 @@ def go(s):
     s.leader = process.resume(s.leader, Answer(choose([1, 2])))
 model.goal(name="one")(lambda s: s.leader.request == 1)
 model.goal(name="two")(lambda s: s.leader.request == 2)
+model.final(lambda s: s.leader.ended)
 """
 
 
@@ -192,4 +194,4 @@ model.goal(name="two")(lambda s: s.leader.request == 2)
 )
 def test_tasks_that_hold_different_objects_are_distinct(tmp_path, store, load):
     result = check_source(tmp_path, PROCESS.format(store, load))
-    assert [p.verdict for p in result.properties.values()] == ["reached", "reached"]
+    assert verdicts(result) == {"one": "reached", "two": "reached", "Deadlock": "holds"}

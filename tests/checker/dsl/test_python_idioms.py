@@ -15,6 +15,7 @@ import pytest
 from hypothesis import HealthCheck, given, note, settings
 
 from tests.checker import brute_force
+from tests.checker.agreement import verdicts
 from tests.checker.python_idioms import PRELUDE, model_sources
 from zabcheck import checker
 from zabcheck.checker import ContractError, Model, Options, check, native_available
@@ -46,6 +47,7 @@ def build_model(source):
         model.transition(over=lambda scope: (1, 2))(step)
     for invariant in invariants.values():
         model.invariant()(invariant)
+    model.final(lambda _: True)
     return model
 
 
@@ -61,7 +63,7 @@ def compare_with_brute_force(source):
             note(str(error))
             outcomes.append("rejected")
             continue
-        assert {name: p.verdict for name, p in result.properties.items()} == expected.verdicts, engine
+        assert verdicts(result) == expected.verdicts | {"Deadlock": "holds"}, engine
         # zabcheck stores the order of only those dicts on whose order the model depends.
         assert expected.states <= result.distinct_states <= expected.ordered_states, engine
         outcomes.append(result.verdict)

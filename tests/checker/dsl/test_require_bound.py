@@ -132,7 +132,7 @@ def test_verdicts_follow_the_definition(edges, goals, spare, beyond, when):
     model = make_walk(edges, goals, spare=spare, beyond=beyond, when=when)
     result = agree(model, Scope(), configurations=((1, "exact"),))
     assert verdicts(result) == decide_by_definition(edges, goals, spare, beyond, when) | {"Deadlock": "holds"}
-    assert (result.undecided_run is not None) == (result.verdict == "incomplete")
+    assert (result.undecided_run is not None) == (result.verdict == "incomplete" and not result.doubts)
 
 
 def list_bounded(result):
@@ -167,7 +167,7 @@ def test_a_resumed_search_remembers_that_a_bound_disabled_a_step(tmp_path, depth
         check(model, None, Options(limits=Limits(depth=depth if names else 2), checkpoint=path))
         result = check(model, None, Options(resume=path))
         assert list_bounded(result) == list_bounded(check(model)) == names
-        assert sum(text.endswith("can hide a livelock") for text in result.not_covered) == bool(names)
+        assert sum(text.endswith("can hide a livelock") for _, text in result.caveats) == bool(names)
         path.unlink()
 
 

@@ -78,6 +78,7 @@ def build(predicate):
     model.identities(lambda _: IDS)
     model.transition(over=lambda scope: scope.keys)(mark)
     model.invariant(name="p")(predicate)
+    model.final(lambda _: True)
     return model
 
 
@@ -383,7 +384,7 @@ def test_set_is_no_longer_split_if_a_conjunct_reads_all_of_it(test, last, tmp_pa
         ),
     )
     assert check_split(define(f"return all({test} for m in s.sent)", tmp_path))[0] == "holds"
-    assert finely_split[-1] == last
+    assert finely_split[-1] - {"Deadlock"} == last
 
 
 def test_ignored_field_is_no_error_in_a_conjunct_that_python_does_not_reach(tmp_path):

@@ -78,6 +78,7 @@ def build(run):
         run(s)
         s.out = s.out or "done"
 
+    model.final(lambda _: True)
     return model
 
 

@@ -400,6 +400,7 @@ def make_order_model(size: int, forbidden: list[int]) -> Model[Scope]:
         s.d.update(dict.fromkeys(keys, 0))
 
     model.invariant(name="allowed")(lambda s: len(s.d) < size or list(s.d) != forbidden)
+    model.final(lambda s: len(s.d) == size)
     return model
 
 

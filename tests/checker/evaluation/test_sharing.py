@@ -94,6 +94,7 @@ def make_model(program):
         exec(steps[s.pc], names | {"s": s})  # noqa: S102
         s.pc += 1
 
+    model.final(lambda s: s.pc == len(steps))
     return model
 
 
@@ -101,11 +102,11 @@ def check_program(program, engine=None, **options):
     return check(make_model(program), Scope(), Options(cache=False, **options), engine=engine)
 
 
-def expect_warning(result, message="same object", verdict="holds"):
-    text = str(result.copy_warning)
-    assert re.search(message, text)
-    assert "deepcopy" in result.copy_warning.remedy
-    assert (result.verdict, result.assumptions, result.remarks.count(text)) == (verdict, (text,), 1)
+def expect_doubt(result, message="same object"):
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.SHARED_OBJECT)
+    assert re.search(message, str(result.copy_warning))
+    assert result.copy_warning.problem in result.reason
+    assert "deepcopy" in result.remedy
 
 
 @pytest.mark.slow
@@ -153,10 +154,11 @@ def expect_warning(result, message="same object", verdict="holds"):
         ),
     ],
 )
-def test_warns_of_a_model_that_depends_on_sharing(program, message, engine):
+def test_doubts_a_model_that_depends_on_sharing(program, message, engine):
     result = check_program(program, engine)
-    expect_warning(result, message)
-    assert result.distinct_states == result.plain_evaluations == program.count(" | ") + 1
+    expect_doubt(result, message)
+    assert result.distinct_states == program.count(" | ") + 1
+    assert result.plain_evaluations == 2 * result.distinct_states  # the step and the final predicate
 
 
 @pytest.mark.usefixtures("cross_checked")
@@ -204,17 +206,17 @@ def test_accepts_harmless_sharing_with_the_same_states(program, engine):
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("kind", ["invariant", "step_property", "eventually", "constraint"])
-def test_warns_of_a_predicate_that_tests_identity(kind, engine):
+def test_doubts_a_predicate_that_tests_identity(kind, engine):
     model = make_model("pass | s.a = s.b | pass")
     (model.constraint if kind == "constraint" else getattr(model, kind)())(lambda *s: s[-1].a is not s[-1].b)
-    expect_warning(check(model, Scope(), Options(cache=False), engine=engine), "'a' and 'b' .* identity")
+    expect_doubt(check(model, Scope(), Options(cache=False), engine=engine), "'a' and 'b' .* identity")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
-def test_warns_in_a_simulation(engine):
+def test_doubts_a_simulation(engine):
     model = make_model("pass | s.a = s.b | s.a.x = 1")
-    expect_warning(run.simulate(model, Scope(), Simulation(walks=1), engine=engine), verdict="incomplete")
+    expect_doubt(run.simulate(model, Scope(), Simulation(walks=1), engine=engine))
 
 
 @pytest.mark.slow
@@ -222,7 +224,10 @@ def test_warns_in_a_simulation(engine):
 @pytest.mark.parametrize("limits", [Limits(depth=4), Limits(states=4)])
 def test_warns_in_an_inconclusive_search(limits, engine):
     result = check_program("pass | s.a = s.b | s.a.x = 1" + " | pass" * 5, engine, limits=limits)
-    expect_warning(result, verdict="incomplete")
+    text = str(result.copy_warning)
+    assert "same object" in text
+    assert "deepcopy" in result.copy_warning.remedy
+    assert (result.verdict, result.assumptions, result.remarks.count(text)) == ("incomplete", (text,), 1)
 
 
 def test_searches_once_if_steps_assign_only_new_objects():
@@ -258,7 +263,7 @@ def test_keeps_a_violation_if_the_second_search_overruns_the_time_limit(monkeypa
 def test_remembers_sharing_in_a_checkpoint(tmp_path):
     program, path = "pass | s.a = s.b | pass | pass | pass | s.a.x = 1", tmp_path / "checkpoint"
     assert check(make_model(program), Scope(), Options(limits=Limits(depth=4), checkpoint=path)).depth == 4
-    expect_warning(check(make_model(program), Scope(), Options(resume=path)))
+    expect_doubt(check(make_model(program), Scope(), Options(resume=path)))
 
 
 @dataclass
@@ -290,6 +295,7 @@ def make_cluster(ticks, *, writes):
         require(writes and s.clocks[i] == ticks)
         s.nodes[i].x = 1
 
+    model.final(lambda s: all(clock == ticks for clock in s.clocks.values()))
     return model
 
 
@@ -301,7 +307,7 @@ def test_covers_a_large_state_space(symmetry):
     result = check(make_cluster(29, writes=False), Scope(), options)
     assert (result.verdict, result.symmetric_states or result.distinct_states) == ("holds", 2 * 30**3 - 1)
     assert result.copy_warning is None
-    expect_warning(check(make_cluster(29, writes=True), Scope(), options), "'leader' and 'nodes")
+    expect_doubt(check(make_cluster(29, writes=True), Scope(), options), "'leader' and 'nodes")
 
 
 @pytest.mark.slow
@@ -315,7 +321,10 @@ def test_symmetry_allows_sharing_the_first_of_several_equal_objects(writes):
         s.leader = max(s.nodes.values(), key=lambda node: node.x)
 
     plain, reduced = (check(model, Scope(), Options(cache=False, symmetry=on)) for on in (False, True))
-    assert (reduced.verdict, reduced.symmetric_states) == ("holds", plain.distinct_states)
+    assert (reduced.verdict, reduced.symmetric_states) == (
+        "incomplete" if writes else "holds",
+        plain.distinct_states,
+    )
     assert bool(reduced.copy_warning) == writes
 
 
@@ -331,7 +340,7 @@ def test_shipped_model_does_not_depend_on_copying(name):
 @pytest.mark.slow
 @pytest.mark.usefixtures("cross_checked")
 @pytest.mark.parametrize("seeds", [range(6), pytest.param(range(6, 50), marks=pytest.mark.long)])
-def test_warns_of_exactly_the_random_models_that_depend_on_sharing(seeds):
+def test_doubts_exactly_the_random_models_that_depend_on_sharing(seeds):
     kinds = set()
     for seed in seeds:
         source, options = sharing_oracle.generate(seed), Options(cache=False, all_violations=True)
@@ -339,8 +348,9 @@ def test_warns_of_exactly_the_random_models_that_depend_on_sharing(seeds):
         is_harmless = in_python.is_harmless
         copied = in_python if is_harmless else sharing_oracle.explore(source, copies=True)
         result = check(sharing_oracle.build_model(source), sharing_oracle.Scope(), options)
+        verdict = "holds" if is_harmless else "incomplete"
         assert (result.verdict, result.distinct_states, result.copy_warning is None) == (
-            "holds" if copied.holds else "violated",
+            verdict if copied.holds else "violated",
             len(copied.states),
             is_harmless,
         ), seed

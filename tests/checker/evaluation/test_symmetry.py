@@ -208,6 +208,7 @@ def test_rejects_an_asymmetric_domain(culprit: str) -> None:
     def early(s: Clocks, name: Id) -> bool:
         return s.clocks[name].hours < 3
 
+    model.final(lambda _: True)
     assert native(model, Size()).verdict == "holds"
     with pytest.raises(CheckerError, match="symmetr"):
         native(model, Size(), symmetry=True)
@@ -232,6 +233,7 @@ def make_led_model(limit: int = 2) -> Model[Size]:
 
     model.invariant(name="early")(lambda s: sum(s.hours.values()) <= 6)
     model.invariant(name="led")(lambda s: s.leader is not None)
+    model.final(lambda s: s.hours[s.leader] == limit)
     return model
 
 
@@ -240,9 +242,14 @@ def test_accepts_an_asymmetric_initial_state() -> None:
     model.recoverable(name="level")(lambda s: len(set(s.hours.values())) == 1)
     full, reduced = interpreted(model, Size()), native(model, Size(), symmetry=True)
     assert (reduced.verdict, reduced.properties) == ("holds", full.properties)
-    assert reduced.properties["led"].vacuous
     assert (full.distinct_states, reduced.distinct_states, reduced.symmetric_states) == (14, 10, 3 * 14)
     assert any("initial states are not symmetric" in remark for remark in reduced.remarks)
+
+
+def test_a_field_that_only_permutations_change_is_constant() -> None:
+    model = make_led_model()
+    model.recoverable(name="has_leader")(lambda s: s.leader is not None)
+    assert native(model, Size(), symmetry=True).vacuous == ("has_leader",)
 
 
 def test_counterexample_starts_in_the_asymmetric_initial_state() -> None:

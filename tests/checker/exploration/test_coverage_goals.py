@@ -41,13 +41,14 @@ def make_counter(*, wraps=False, goal="overflows"):
     model.invariant(name="saturates", exercised_by=goal)(lambda state: state.count <= 3 or not wraps)
     model.invariant(name="positive")(lambda state: state.count >= 0)
     model.goal(name="overflows", reached_with={"limit": 4})(lambda state: state.count == 4)
+    model.final(lambda state: state.count + state.scope.step > state.scope.limit)
     return model
 
 
 def test_a_default_check_keeps_its_bounds_and_marks_the_property(golden):
     result = agree(make_counter(wraps=True), {})
     outcome = result.properties["saturates"]
-    assert (result.verdict, result.bounds, result.vacuous) == ("holds", {"limit": 2}, ("saturates",))
+    assert (result.verdict, result.bounds, result.vacuous) == ("incomplete", {"limit": 2}, ("saturates",))
     assert (outcome.vacuous, outcome.coverage_goal.unmet) == (True, {"limit": 4})
     golden("\n".join(result.remarks))
     assert not result.properties["positive"].vacuous
@@ -67,9 +68,9 @@ def test_an_exercised_property_is_not_vacuous():
 
 @pytest.mark.parametrize("properties", [(), ("saturates",)])
 @pytest.mark.parametrize("bounds", [{"limit": 3}, {"limit": 4, "step": 3}])
-def test_limiting_bounds_of_the_caller_give_a_vacuous_pass(bounds, properties):
+def test_limiting_bounds_of_the_caller_give_no_pass(bounds, properties):
     result = agree(make_counter(wraps=True), bounds, properties=properties)
-    assert (result.verdict, result.vacuous, result.bounds) == ("holds", ("saturates",), bounds)
+    assert (result.verdict, result.vacuous, result.bounds) == ("incomplete", ("saturates",), bounds)
 
 
 def test_another_selected_property_widens_nothing():

@@ -25,6 +25,7 @@ from zabcheck.checker import (
     require,
     run,
 )
+from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.dsl.model import has_user_code
 from zabcheck.checker.evaluation.evaluator import DirectAccessor
 from zabcheck.checker.exploration import cross_check
@@ -84,6 +85,7 @@ def make_model(step=None, invariant=None, *, state=State, steps=2):
         if step:
             step(s, i)
 
+    model.final(lambda s: s.steps == steps)
     if invariant:
         model.invariant(name="inv")(invariant)
     return model
@@ -263,10 +265,10 @@ def read_the_original(s, i):
         (lambda s, i: setattr(s.a, "x", i), lambda: State(a=TEMPLATES[0], b=TEMPLATES[0])),
     ],
 )
-def test_warns_of_a_shared_object_without_the_second_search(monkeypatch, step, state):
+def test_finds_a_shared_object_without_the_second_search(monkeypatch, step, state):
     monkeypatch.setattr("zabcheck.checker.exploration.tracked_search.needs_tracking", lambda _: False)
     result = run_check(make_model(step, state=state))
-    assert result.verdict == "holds"
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.SHARED_OBJECT)
     assert result.copy_warning.where.startswith(__file__)
     assert "on plain Python objects" in result.copy_warning.problem
     assert TEMPLATES[0] == Node(7)

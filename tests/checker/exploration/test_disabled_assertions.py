@@ -1,4 +1,4 @@
-"""An assertion that fails in a step that is then disabled is a violation or a warning, in every engine."""
+"""An assertion that fails in a step that is then disabled is a violation or a doubt, in every engine."""
 
 from dataclasses import dataclass, field
 
@@ -20,10 +20,8 @@ from zabcheck.checker.stepping.stepper import Stepper
 
 pytestmark = needs_core
 
-WARNING = (
-    "the assertion covered fails in debit, but a later guard disables that step, so the failure does not count; "
-    "move the guard up, above the assertion"
-)
+REASON = "the assertion covered fails in debit, where a later guard disables the step"
+REMEDY = "in debit, move the guard above the assertion"
 
 
 @dataclass(frozen=True)
@@ -85,7 +83,7 @@ VIOLATIONS = {
     "a new key beyond the bound": after_bound(lambda s: s.slots.update({s.balance: 1})),
     "an endless loop": loop_until_bound,
 }
-WARNINGS = {
+DOUBTS = {
     "a guard": (lambda s: require(False), {}),
     "no option": (lambda s: choose(()), {}),
     "no member": (lambda s: choose(s.empty), {}),
@@ -110,19 +108,23 @@ def test_a_bound_does_not_excuse_a_failure(case):
         assert any("shown without its effect" in remark for remark in result.remarks)
 
 
-@pytest.mark.parametrize("case", WARNINGS)
-def test_a_failure_before_a_guard_is_a_warning(case):
-    rest, keywords = WARNINGS[case]
+@pytest.mark.parametrize("case", DOUBTS)
+def test_a_failure_before_a_guard_is_no_pass(case):
+    rest, keywords = DOUBTS[case]
     model = build(rest, **keywords)
     searched = agree(model, Scope(), configurations=((1, "exact"),))
-    assert (searched.verdict, searched.distinct_states, searched.warnings) == ("holds", 3, (WARNING,))
+    assert (searched.verdict, searched.distinct_states) == ("incomplete", 3)
     walked = simulate(model, Scope(), Simulation(1, 20))
-    assert (walked.verdict, walked.warnings) == ("incomplete", (WARNING,))
+    assert (walked.verdict, walked.has_finished_walks) == ("incomplete", False)
+    for result in (searched, walked):
+        assert (result.stop_reason.detail, result.remedy) == (REASON, REMEDY)
 
 
-@pytest.mark.parametrize("rest", [VIOLATIONS["a bound"], WARNINGS["a guard"][0]])
+@pytest.mark.parametrize("rest", [VIOLATIONS["a bound"], DOUBTS["a guard"][0]])
 def test_an_assertion_that_is_not_selected_changes_nothing(rest):
-    result = agree(build(rest), Scope(), configurations=((1, "exact"),), properties=("within_bounds",))
+    model = build(rest)
+    model.final(lambda s: s.balance == 0)
+    result = agree(model, Scope(), configurations=((1, "exact"),), properties=("within_bounds",))
     assert (result.verdict, result.distinct_states, result.warnings) == ("holds", 3, ())
 
 
@@ -134,14 +136,14 @@ def test_an_assertion_that_fails_only_beyond_the_bound_holds():
 
 
 def test_a_bound_that_was_lifted_still_leaves_liveness_undecided():
-    model = build(WARNINGS["a guard after the bound"][0])
+    model = build(DOUBTS["a guard after the bound"][0])
     model.eventually(name="overdrawn")(lambda s: s.balance < 0)
     result = agree(model, Scope(), configurations=((1, "exact"),))
     assert result.verdict == "incomplete"
     assert result.reason.startswith("the bound at test_disabled_assertions.py:")
 
 
-def test_a_resumed_search_keeps_the_warning(tmp_path):
+def test_a_resumed_search_keeps_the_failure(tmp_path):
     model, path = build(lambda s: require(False)), tmp_path / "search"
 
     @model.transition()
@@ -149,8 +151,10 @@ def test_a_resumed_search_keeps_the_warning(tmp_path):
         require(s.balance == 0 and s.slots[0] < 4)
         s.slots[0] += 1
 
-    assert native(model, Scope(), checkpoint=path, limits=Limits(depth=5)).warnings == (WARNING,)
-    assert native(model, Scope(), resume=path).warnings == (WARNING,)
+    assert native(model, Scope(), checkpoint=path, limits=Limits(depth=5)).warnings == (
+        f"{REASON}; {REMEDY}",
+    )
+    assert native(model, Scope(), resume=path).reason == REASON
 
 
 def test_a_stepper_takes_the_step():

@@ -56,6 +56,7 @@ def make_graph_model(
         return s.place in end
 
     model.leads_to(begins, arrives)
+    model.final(lambda _: True)
     return model
 
 
@@ -93,7 +94,7 @@ KNOWN: dict[str, tuple[Model[Any], str]] = {
 def test_known_cases_have_the_expected_verdict(case: str) -> None:
     model, verdict = KNOWN[case]
     result = agree(model, Scope())
-    assert verdicts(result) == {"arrives": verdict}
+    assert verdicts(result) == {"arrives": verdict, "Deadlock": "holds"}
     if verdict == "violated":
         assert_valid_lasso(model, Scope(), get_counterexample(result))
 
@@ -120,7 +121,7 @@ def test_counterexample_marks_the_step_at_which_the_trigger_holds() -> None:
 
 def test_trigger_that_never_holds_is_vacuous(golden: Any) -> None:
     result = agree(make_graph_model((True, CYCLE), begin=(7,)), Scope(), configurations=())
-    assert result.verdict == "holds"
+    assert (result.verdict, result.vacuous) == ("incomplete", ("arrives",))
     golden(result.remarks)
 
 

@@ -24,6 +24,7 @@ model.goal(name="two")(lambda s: s.n == 2)
 model.goal(name="five")(lambda s: s.n == 5)
 model.goal(name="ten")(lambda s: s.n == 10)
 model.invariant(name="small")(lambda s: s.n < 10)
+model.final(lambda s: s.n == 9)
 
 
 @model.transition()

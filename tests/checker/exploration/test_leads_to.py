@@ -15,9 +15,17 @@ pytestmark = needs_core
 QUEUE = Path(__file__).parents[2] / "compatibility/user_files/job_queue.py"
 
 
+def load_queue():
+    """Return a copy of the model in `QUEUE` that may end anywhere."""
+    model = load_model(QUEUE)
+    model = model.make_preset("queue", "A job queue", model.scope)
+    model.final(lambda _: True)
+    return model
+
+
 @pytest.mark.parametrize("requeues", [0, 1])
 def test_searches_walks_and_replays_find_the_lost_job(requeues):
-    model, scope = load_model(QUEUE), {"requeues": requeues}
+    model, scope = load_queue(), {"requeues": requeues}
     searched, walked = agree(model, scope), simulate(model, scope, Simulation(1, 20))
     assert (searched.verdict, walked.verdict) == (
         ("holds", "incomplete") if requeues else ("violated", "violated")
@@ -31,8 +39,7 @@ def test_searches_walks_and_replays_find_the_lost_job(requeues):
 @pytest.mark.slow
 def test_one_graph_serves_properties_with_and_without_faults():
     """The graph is large enough for parallel sweeps, and for the workers to replace their decoded edges."""
-    model = load_model(QUEUE)
-    model = model.make_preset("both", "Both operators", model.scope)
+    model = load_queue()
     lost = model.properties["no_job_is_lost"]
     model.eventually(when=lost.when, over=lost.over, name="without_faults")(lost.function)
     model.recoverable(when=lost.when, over=lost.over, name="possible")(lost.function)
@@ -45,6 +52,7 @@ def test_one_graph_serves_properties_with_and_without_faults():
         "without_faults": "holds",
         "possible": "holds",
         "drains": "holds",
+        "Deadlock": "holds",
     }
 
 
@@ -86,6 +94,7 @@ def test_a_fault_may_use_up_the_spare_bounds(spare_bounds, verdict):
     model.leads_to(
         lambda s: s.phase == "asked", lambda s: s.phase == "served", name="p", spare_bounds=spare_bounds
     )
+    model.final(lambda s: s.phase == "served")
     result = agree(model, Scope(), configurations=((1, "exact"),))
     assert result.verdict == verdict
     if verdict == "incomplete":

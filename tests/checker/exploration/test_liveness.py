@@ -36,7 +36,7 @@ from tests.strategies import Scope as Nodes
 from zabcheck.checker import Limits, Model, Options, UsageError, check, require
 from zabcheck.checker.counterexample.builder import LivenessViolation, replay_path
 from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
-from zabcheck.checker.diagnostics import INTERRUPTED
+from zabcheck.checker.diagnostics import INTERRUPTED, StopCause
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -378,7 +378,7 @@ def test_progress_gives_the_built_share_of_the_graph(monkeypatch: pytest.MonkeyP
 def test_liveness_can_be_skipped(golden: Any, engine: str) -> None:
     options = Options(liveness=False, cache=False)
     result = check(liveness_protocols.ring, Scope(bug=True), options, engine=engine)
-    assert result.verdict == "holds"
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.NOTHING_CHECKED)
     golden({(p.verdict, p.note) for p in result.properties.values()})
     with pytest.raises(UsageError) as raised:
         check(liveness_protocols.ring, Scope(), replace(options, properties=("can_come",)), engine=engine)

@@ -107,6 +107,7 @@ def test_property_with_unmet_needs_is_not_checked(engine: str) -> None:
     model.initial(protocols.zeros)
     model.transition(over=protocols.people)(protocols.turn)
     model.invariant(name="ghostly", needs={"size": 2})(lambda s: s.no_such_variable)
+    model.final(protocols.all_nines)
     result = check(model, protocols.Scope(1), Options(cache=False), engine=engine)
     assert result.verdict == "holds"
     assert (result.properties["ghostly"].verdict, result.properties["ghostly"].note) == (

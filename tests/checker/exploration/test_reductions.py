@@ -70,5 +70,5 @@ def test_an_unfair_choice_does_not_block_other_transitions(tmp_path):
 )
 def test_a_selected_goal_may_lie_beyond_a_constraint(tmp_path, limit, target, options, verdict, outcome):
     source = f"model.constraint(lambda s: s.x < {limit})\nmodel.goal(name='goal')(lambda s: s.x == {target})"
-    result = check_source(tmp_path, source, **options)
+    result = check_source(tmp_path, f"{source}\nmodel.final(lambda s: s.x == 3)", **options)
     assert (result.verdict, result.properties["goal"].verdict) == (verdict, outcome)

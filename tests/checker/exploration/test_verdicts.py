@@ -49,6 +49,7 @@ def make_counter() -> Model[Scope]:
         require(not s.seen[i])
         s.seen[i] = True
 
+    model.final(lambda s: s.n == s.limit)
     return model
 
 
@@ -60,15 +61,19 @@ def empty_domain(scope: Scope) -> tuple[Id, ...]:
     return ()
 
 
+# These are vacuous only if some transition never fires.
+CONSTANT: dict[str, Callable[[Model[Scope]], Any]] = {
+    "constant fields": lambda m: m.invariant(name="P")(lambda s: s.limit == 3),
+    "no fields": lambda m: m.invariant(name="P")(lambda s: True),
+    "constant fields, step": lambda m: m.step_property(name="P")(lambda a, b: a.limit == b.limit),
+}
 VACUOUS: dict[str, Callable[[Model[Scope]], Any]] = {
     "false trigger": lambda m: m.eventually(name="P", when=is_above_limit)(is_above_limit),
     "false trigger, recovery": lambda m: m.recoverable(name="P", when=is_above_limit)(is_above_limit),
     "empty domain": lambda m: m.invariant(name="P", over=empty_domain)(lambda s, i: False),
     "empty domain, step": lambda m: m.step_property(name="P", over=empty_domain)(lambda a, b, i: False),
     "empty domain, liveness": lambda m: m.eventually(name="P", over=empty_domain)(lambda s, i: False),
-    "constant fields": lambda m: m.invariant(name="P")(lambda s: s.limit == 3),
-    "no fields": lambda m: m.invariant(name="P")(lambda s: True),
-    "constant fields, step": lambda m: m.step_property(name="P")(lambda a, b: a.limit == b.limit),
+    **CONSTANT,
     "constant fields, liveness": lambda m: m.eventually(name="P")(lambda s: s.limit == 3),
     "unevaluated assertion": lambda m: m.assertion("P", "is never checked"),
 }
@@ -79,6 +84,7 @@ EXERCISED: dict[str, Callable[[Model[Scope]], Any]] = {
         lambda s, i: s.seen[i] in (0, 1)
     ),
     "true trigger": lambda m: m.eventually(name="P", when=lambda s: s.n == 1)(lambda s: s.n == 3),
+    **CONSTANT,
 }
 
 
@@ -86,11 +92,12 @@ EXERCISED: dict[str, Callable[[Model[Scope]], Any]] = {
 @pytest.mark.parametrize("case", VACUOUS)
 def test_vacuous_property_is_reported_with_its_reason(golden: Any, case: str) -> None:
     model = make_counter()
-    model.final(lambda s: s.n == s.limit)
+    model.transition(name="overflow")(lambda s: require(is_above_limit(s)))
     VACUOUS[case](model)
     result = agree(model, Scope())
     outcome = result.properties["P"]
-    assert (result.verdict, outcome.vacuous, result.remarks) == ("holds", True, (f"{outcome.note}: P",))
+    assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.VACUOUS)
+    assert (outcome.vacuous, result.remarks[0]) == (True, f"{outcome.note}: P")
     golden(outcome.note)
 
 
@@ -98,7 +105,6 @@ def test_vacuous_property_is_reported_with_its_reason(golden: Any, case: str) ->
 @pytest.mark.parametrize("case", EXERCISED)
 def test_exercised_property_is_not_vacuous(case: str) -> None:
     model = make_counter()
-    model.final(lambda s: s.n == s.limit)
     EXERCISED[case](model)
     result = agree(model, Scope())
     assert (result.verdict, result.properties["P"].vacuous, result.remarks) == ("holds", False, ())
@@ -130,11 +136,12 @@ def test_cached_tables_record_which_assertions_were_checked(
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_remarks_on_unfired_transitions_and_missing_properties(golden: Any, engine: str) -> None:
+def test_remarks_on_unfired_transitions(golden: Any, engine: str) -> None:
     still, quiet = (Model(name, "does little", Scope) for name in ("still", "quiet"))
     for model in still, quiet:
         model.initial(lambda scope: State())
         model.invariant(name="P")(lambda s: s.n < 9)
+        model.final(lambda s: s.n < 2)
         for number in range(3):
             model.transition(name=f"never{number}")(lambda s: require(s.n > 3))
     golden(check(still, Scope(), engine=engine).remarks)
@@ -145,9 +152,6 @@ def test_remarks_on_unfired_transitions_and_missing_properties(golden: Any, engi
         s.n = 1
 
     golden(check(quiet, Scope(), engine=engine).remarks)
-    without_properties = check(make_counter(), Scope(), engine=engine)
-    assert without_properties.verdict == "holds"
-    golden(without_properties.remarks)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -174,6 +178,7 @@ def test_liveness_excluded_by_symmetry_makes_the_verdict_incomplete() -> None:
     assert {name: p.verdict for name, p in result.properties.items()} == {
         "Shown": "incomplete",
         "Counted": "holds",
+        "Deadlock": "holds",
     }
     assert native(model, Scope(), symmetry=True, liveness=False).verdict == "holds"
     assert native(model, Scope(), symmetry=True, properties=("Counted",)).verdict == "holds"

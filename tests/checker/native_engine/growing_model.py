@@ -84,6 +84,9 @@ def audited(s: Ledger) -> bool:
     return s.sealed and s.audits == 2
 
 
+ledger.final(audited)
+
+
 def force_layout_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make the set outgrow its parts at its second entry, and merge all records after 25 states."""
     monkeypatch.setattr(SetOf, "room", 2)

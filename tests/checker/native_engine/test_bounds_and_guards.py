@@ -86,11 +86,16 @@ def test_symmetry_accepts_a_bound_or_a_guard_for_all_ids(bounded, verdict, form)
 
 
 def test_a_lopsided_bound_matters_to_liveness_but_not_to_an_invariant():
-    model = make_lock({A}, has_final=False)
-    assert native(model, None, symmetry=True).verdict == "holds"
+    model = make_lock({A})
+    assert native(model, None, symmetry=True, properties=("known",)).verdict == "holds"
     model.recoverable(name="released")(lambda s: s.owner is None)
     with pytest.raises(UsageError, match="require_bound"):
-        native(model, None, symmetry=True)
+        native(model, None, symmetry=True, properties=("released",))
+
+
+def test_a_lopsided_bound_does_not_hide_an_undeclared_end():
+    with pytest.raises(UsageError, match="require_bound"):
+        native(make_lock({A}, has_final=False), None, symmetry=True)
 
 
 @pytest.mark.slow

@@ -72,6 +72,11 @@ def turn(s, dial):
     s.dials[dial] += 1
 
 
+@clockwork.final
+def has_stopped(s):
+    return s.is_over
+
+
 @dataclass
 class Word:
     scope: Scope

@@ -94,7 +94,7 @@ def test_a_witness_is_a_run_to_its_goal() -> None:
 @pytest.mark.slow
 def test_the_verdict_is_never_holds() -> None:
     """This is so even if every state was visited many times."""
-    result = run_walks(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=1), Simulation(0, 500, 20))
+    result = run_walks(TWO_PHASE_COMMIT, TWO_PHASE_COMMIT.scope(rms=2), Simulation(0, 500, 20))
     assert result.verdict == "incomplete"
     assert get_stop_reason(result) == StopReason(
         StopCause.WALKS_FINISHED, walks=500, steps=result.generated_states

@@ -54,6 +54,7 @@ def build_server(outcome, kind="eventually", **receive_options):
     getattr(model, kind)(name="answered", when=lambda s: s.request == "sent")(
         lambda s: s.request == "answered"
     )
+    model.final(lambda s: s.done >= 2 * s.scope.work)
     return model
 
 
@@ -96,12 +97,12 @@ def test_a_fault_cancels_the_obligation_of_a_trigger(kind):
         s.request = "answered"
 
     assert check(model).verdict == "holds"
-    assert list_statuses(simulate(model, None, Simulation(0, 50))) == {"answered": "exercised"}
+    assert simulate(model, None, Simulation(0, 50)).properties["answered"].status == "exercised"
 
 
 def test_a_trigger_and_goal_that_both_pass_confirm_the_property():
     result = simulate(build_server("answered"), None, Simulation(0, 10))
-    assert (list_statuses(result), result.caveats) == ({"answered": "exercised"}, ())
+    assert (list_statuses(result), result.caveats) == ({"answered": "exercised", "Deadlock": "exercised"}, ())
 
 
 @pytest.mark.slow
@@ -149,11 +150,15 @@ def test_walks_and_the_search_find_the_same_properties_vacuous(selected, workers
     options = Options(selected, workers=workers)
     searched, walked = check(model, None, options), simulate(model, None, Simulation(0, 30), options)
     statuses = list_statuses(searched)
-    vacuous = {"uncovered"} if selected else {"uncovered", "constant", "empty", "untriggered", "disabled"}
+    vacuous = {"uncovered"} if selected else {"uncovered", "empty", "untriggered", "disabled"}
     assert {name for name in statuses if statuses[name] == "vacuous"} == vacuous
     assert list_statuses(walked) == statuses | ({} if selected else {"never": "undecided"})
     assert walked.vacuous == searched.vacuous
-    assert walked.caveats == tuple(each for each in searched.caveats if each.label != "Not covered")
+    assert [each.detail for each in walked.doubts] == [each.detail for each in searched.doubts]
+    # The caveat on a further doubt includes its remedy, which differs for walks.
+    assert [each for each in walked.caveats if each.label != "Undecided"] == [
+        each for each in searched.caveats if each.label not in ("Undecided", "Not covered")
+    ]
 
 
 def test_a_violation_leaves_the_other_properties_undecided():
@@ -161,6 +166,7 @@ def test_a_violation_leaves_the_other_properties_undecided():
     model.invariant(name="idle")(lambda s: s.done < 3)
     assert list_statuses(simulate(model, None, Simulation())) == {
         "answered": "undecided",
+        "Deadlock": "undecided",
         "idle": "exercised",
     }
 
