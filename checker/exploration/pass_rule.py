@@ -36,8 +36,8 @@ NO_PROPERTY = StopReason(
 )
 NO_STEP = StopReason(
     StopCause.NOTHING_CHECKED,
-    detail="the walks took no step",
-    remedy="raise --length, or correct the guards that disable every step in the initial state",
+    detail="no transition ever fired",
+    remedy="raise the bounds, or correct the guards that disable every step in the initial states",
 )
 
 
@@ -161,7 +161,9 @@ def _explain_untested(model: Model[Any], result: CheckResult) -> Iterator[StopRe
         yield StopReason(StopCause.VACUOUS, properties=(name,), detail=detail, remedy=remedy)
     if not (result.vacuous or any(map(_is_evidence, result.properties.values()))):
         yield _explain_no_evidence(model, result)
-    elif result.walks and not result.walks.steps:
+    elif (result.is_exhaustive or result.walks) and not any(
+        each.fired for each in result.transitions.values()
+    ):
         yield NO_STEP
 
 

@@ -194,6 +194,14 @@ def test_the_trace_leads_to_the_end_that_no_bound_explains(engine):
     assert result.counterexample is None
 
 
+def test_a_search_that_takes_no_step_is_no_pass():
+    model = Model("idle", "two initial states", Scope)
+    model.initial(lambda scope: [State(scope, 0), State(scope, 1)])
+    for part in (never_fails, in_range, ends(lambda s: True)):
+        part(model)
+    assert (check(model).verdict, check(model).reason) == ("incomplete", "no transition ever fired")
+
+
 def test_only_a_search_for_goals_ignores_ends():
     model = build(stops, in_range, goal(3))
     assert check(model, options=Options(properties=("Hit",)))
