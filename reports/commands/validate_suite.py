@@ -107,7 +107,9 @@ def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list
     elif outcome.verdict == "inconclusive":
         lines += (outcome.reason,)
     details = join_paragraphs(wrap_sentences(lines), command=command)
-    return [Case(name, result, message, details, description=description), *cases]
+    is_copying = isinstance(outcome, ModelTraceOutcome) and outcome.is_undecided_by_copying
+    locations = parse_location(outcome.copy_warning.where) if outcome.copy_warning and is_copying else ()
+    return [Case(name, result, message, details, locations, description=description), *cases]
 
 
 def _group_by_cause(findings: Iterable[Finding]) -> list[list[Finding]]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from zabcheck.checker.dsl.scope import format_title
+from zabcheck.reports.text.caveats import list_warning_texts
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import get_first_word
@@ -52,9 +53,7 @@ def summarize_trace(outcome: ModelTraceOutcome, names: Sequence[str], *, verbose
     headline = format_trace_headline(outcome)
     if not any(event.at and event.at in headline for finding in outcome.findings for event in finding.events):
         headline = f"{' '.join(names)}: {headline}"
-    # A shared object is a warning only beside a violation or another doubt. Otherwise it is the reason.
-    is_copying_reason = outcome.copy_warning is not None and outcome.remedy == outcome.copy_warning.remedy
-    warnings = (*(() if is_copying_reason else outcome.assumptions), *outcome.warnings)
+    warnings = list_warning_texts(outcome)
     labelled = (*outcome.not_covered, *outcome.warnings)
     return Summary(
         get_first_word(outcome),
@@ -137,7 +136,7 @@ def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage
         for field in (
             *describe_remedy(outcome),
             *describe_match(outcome),
-            *label_warnings((*outcome.assumptions, *outcome.warnings)),
+            *label_warnings(list_warning_texts(outcome)),
         )
     )
     return replace(

@@ -6,6 +6,7 @@ import html
 import json
 import subprocess
 import sys
+import xml.etree.ElementTree as ET
 from pathlib import Path
 
 import pytest
@@ -67,7 +68,7 @@ COMMANDS = [
     (["check", "shares.py", "--limit", "2..3"], "incomplete", 3),
     (["simulate", "shares.py", "--walks", "20"], "incomplete", 3),
     (["refine", "shares.py"], "incomplete", 3),
-    (VALIDATE, "conforms", 0),
+    (VALIDATE, "inconclusive", 3),
     ([*VALIDATE, "--limit", "1"], "violates", 1),
 ]
 
@@ -133,7 +134,7 @@ def run_with_ci_reports(command, capsys):
     [
         (["check", "shares.py"], "2", 3),
         (["check", "shares.py"], "1", 1),
-        (VALIDATE, "2", 0),
+        (VALIDATE, "2", 3),
         (VALIDATE, "1", 1),
     ],
 )
@@ -150,18 +151,14 @@ def test_gate_shows_the_warning_in_every_run(capsys):
         '[[validate]]\nrecordings = "steps.jsonl"\nmodel = "shares.py"\nexpect = "conforms"\n'
     )
     status, out, locations = run_with_ci_reports(["gate", "--json", "gate.json"], capsys)
-    assert (status, count_warnings(out), len(locations)) == (
-        1,
-        2,
-        2,
-    )  # the reason of one check, and the warning of two
-    assert out.count("[1]") == 2 + 1
+    # It is the reason of two checks, and a warning on the violation.
+    assert (status, count_warnings(out), len(locations)) == (1, 3, 3)
     cells = json.loads(Path("gate.json").read_text())["cells"]
     assert [count_warnings(*cell["assumptions"]) for cell in cells] == [1, 1, 1]
     assert main(["gate", "--quiet"]) == 1
     out, err = capsys.readouterr()
     assert (out, count_warnings(err)) == (
-        "gate failed: 1 failed, 1 inconclusive, 1 passed (1 with a warning)\n",
+        "gate failed: 1 failed, 2 inconclusive, 0 passed\n",
         1,
     )
 
@@ -177,7 +174,7 @@ def test_result_replays_and_a_repeated_search_is_inconclusive(capsys):
 
 
 @pytest.mark.slow
-def test_pytest_shows_the_warning_although_warnings_are_errors():
+def test_pytest_names_the_shared_object_in_its_failures():
     assert main(["check", "shares.py", "--limit", "1", "--write-test", "test_generated.py"]) == 1
     Path("test_model.py").write_text(
         "import pytest\n"
@@ -188,10 +185,10 @@ def test_pytest_shows_the_warning_although_warnings_are_errors():
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "--junit-xml", "junit.xml"]
     out = subprocess.run(command, capture_output=True, text=True, check=False).stdout
     # The generated test asserts that the violation is gone.
-    assert "2 failed, 1 passed" in out
+    assert "3 failed" in out
     assert "after step 2, " in out
-    assert count_warnings(out.partition("zabcheck warnings")[2]) == 1
-    assert Path("junit.xml").read_text().count('name="caveat" value="Warning: ') == 1
+    _, *failures = ET.parse("junit.xml").findall(".//failure")  # noqa: S314 - our own output
+    assert [count_warnings(failure.text) >= 1 for failure in failures] == [True, True]
 
 
 @pytest.mark.slow

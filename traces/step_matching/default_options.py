@@ -169,7 +169,7 @@ class _Trials:
                 return
 
     def _is_size(self, name: str) -> bool:
-        """Return whether the option adds steps, or data to the initial state, so that a large value would be too costly."""
+        """Return whether the option adds steps or initial data, so that a large value would be too costly."""
 
         def measure(validation: LogValidation) -> tuple[int, int, list[Any]]:
             initial = validation.matcher.evaluator.initial
