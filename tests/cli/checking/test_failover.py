@@ -185,11 +185,11 @@ def test_limiting_bounds_make_every_report_say_vacuous(zabcheck, golden_output):
     skipped = ET.parse("r.xml").find(".//testcase[@name='P2']/skipped")  # noqa: S314 - our own file
     assert skipped.get("message").startswith("vacuous")
     assert [(result["ruleId"], result["level"]) for result in read_json("r.sarif")["runs"][0]["results"]] == [
-        ("P1s", "warning"),
-        ("P2", "warning"),
+        ("search", "warning"),
         ("warning", "warning"),  # no release has the fixes
     ]
-    assert outcome.err.count("::warning ") == 3
+    assert "CommittedSurvives is vacuous" in read_json("r.sarif")["runs"][0]["results"][0]["message"]["text"]
+    assert outcome.err.count("::warning ") == 2
 
 
 @pytest.mark.slow
@@ -248,7 +248,7 @@ def test_the_gate_leaves_a_vacuous_check_undecided(zabcheck, tmp_path, golden):
         (cell,) = read_json("gate.json")["cells"]
         assert (cell["status"], cell["vacuous"], cell["bounds"]["epochs"]) == ("undecided", ["P2"], 1)
         assert "::warning " in outcome.err
-        assert "vacuous: UncommittedDiscarded" in ET.parse("gate.xml").find(".//skipped").get("message")  # noqa: S314
+        assert "UncommittedDiscarded is vacuous" in ET.parse("gate.xml").find(".//error").get("message")  # noqa: S314
 
 
 @pytest.mark.slow

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.verdicts import ignore_vacuity
 from zabcheck import check
 from zabcheck.checker import ContractError, Options
 from zabcheck.model import RECIPES, shipped
@@ -47,13 +48,14 @@ FLAWS = {  # the length of each known bug's shortest counterexample
     ("collectors", "trusts-stale-heartbeat"): 13,
     ("collectors", "reassigns-all"): 13,
 }
+VACUOUS_WITH_TWO_CLIENTS = {"collectors": ("OneCollector",)}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", RECIPES)
 def test_a_recipe_holds_when_a_connection_breaks(name: str) -> None:
     result = check(name, {"clients": 2, "losses": 1, "expiries": 0})
-    assert result.verdict == "holds"
+    assert (ignore_vacuity(result), result.vacuous) == ("holds", VACUOUS_WITH_TWO_CLIENTS.get(name, ()))
     assert {p.verdict for p in result.properties.values()} <= {"holds", "reached", "not checked"}
 
 
@@ -61,7 +63,8 @@ def test_a_recipe_holds_when_a_connection_breaks(name: str) -> None:
 @pytest.mark.long_except("naming", "configuration", "collectors")
 @pytest.mark.parametrize("name", RECIPES)
 def test_a_recipe_holds_when_a_session_also_expires(name: str) -> None:
-    assert check(name, {"clients": 2, "losses": 1, "expiries": 1}).verdict == "holds"
+    result = check(name, {"clients": 2, "losses": 1, "expiries": 1})
+    assert (ignore_vacuity(result), result.vacuous) == ("holds", VACUOUS_WITH_TWO_CLIENTS.get(name, ()))
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ import pytest
 
 from tests.checker.agreement import needs_core
 from tests.model.zookeeper.test_composition import compose
+from tests.verdicts import ignore_vacuity
 
 pytestmark = needs_core
 
