@@ -213,7 +213,12 @@ PROGRAMS = {
     ),
     "retry ends at its deadline": (
         "",
-        "def attempt():\n    raise ForceRetryError\nKazooRetry(max_tries=-1, deadline=600)(attempt)",
+        """
+        def attempt():
+            raise ForceRetryError
+        client.exists('/')
+        KazooRetry(max_tries=-1, deadline=600)(attempt)
+        """,
         "from kazoo.retry import ForceRetryError, KazooRetry",
     ),
     "two UUIDs descend": ("NoFailure", "assert uuid4() < uuid4()", "from uuid import uuid4"),
@@ -431,3 +436,14 @@ def test_pass_says_when_state_merging_is_off(monkeypatch: pytest.MonkeyPatch) ->
     assert not any("merging is off" in sentence for sentence in patches.list_assumptions())
     monkeypatch.setattr("zabcheck.testing.kazoo.state_hash.CAN_READ_FRAMES", False)
     assert any("merging is off" in sentence for sentence in patches.list_assumptions())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("statement", "verdict"), [("client.exists('/')", "holds"), ("client.get('/x')", "violated")]
+)
+def test_the_safety_of_an_endless_loop_is_decided(statement, verdict, tmp_path):
+    file = tmp_path / "loop.py"
+    file.write_text(f"def work(client, me):\n    while True:\n        {statement}\n")
+    result = zabcheck.check(file, {"losses": 0, "expiries": 0}, Options(liveness=False, cache=False))
+    assert result.verdict == verdict

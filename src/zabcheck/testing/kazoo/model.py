@@ -208,7 +208,8 @@ def _declare_transitions(model: Model[Any]) -> None:
 
 def _declare_properties(model: Model[Any], work: Function, get_tree: Callable[[], Tree]) -> None:
     has_blocks = references_exclusive(work)
-    model.unused_properties = () if has_blocks else ("MutualExclusion",)
+    # NoFailure reads how a client has ended, which never changes in an endless loop. Every step tests it nonetheless.
+    model.unused_properties = ("NoFailure",) if has_blocks else ("NoFailure", "MutualExclusion")
     model.invariant(over=list_client_pairs, name="MutualExclusion", idle=NEVER_EXCLUSIVE * has_blocks)(
         is_mutually_exclusive
     )
