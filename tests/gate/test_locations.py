@@ -45,7 +45,7 @@ def increment(s):
 def small(s):
     return s.count < 3
 
-@model.invariant()
+@model.invariant(opt_in=True, idle='the limit never changes')
 def idle(s):
     return s.limit > 0
 
@@ -68,7 +68,7 @@ TABLE = "the check's own table"
 TABLES = {
     f'{CHECK}counter.py"\nlimit = 3\nexpect = "holds"': "src/counter.py:21",
     f'{CHECK}counter.py"\nproperty = "idle"\nexpect = "holds"': "src/counter.py:25",  # vacuous
-    f'{CHECK}counter.py"\nexpect = "violated by idle"': TABLE,
+    f'{CHECK}counter.py"\nexpect = "violated by small"': TABLE,
     f'{CHECK}raises.py"\nexpect = "holds"': "src/raises.py:19",
     f'{CHECK}client.py:work"\nexpect = "holds"': "src/client.py:3",
     f'{CHECK}missing.py"\nexpect = "holds"': TABLE,
@@ -138,7 +138,7 @@ def test_every_report_points_at_the_model_or_recording(checkout, stride):
     assert [f"{case.get('file')}:{case.get('line')}" for case in cases] == expected
 
     # Each failure names its subject, and has a command.
-    failures = re.findall(r"(?ms)^[✗!] \S+  (\w+ \S+?):? .*?^  Rerun: +cd \.\./ci && zabcheck (.*?)$", log)
+    failures = re.findall(r"(?ms)^[✗!?] \S+  (\w+ \S+?):? .*?^  Rerun: +cd \.\./ci && zabcheck (.*?)$", log)
     assert len(failures) == len(tables)
     assert all(command.startswith(subject) for subject, command in failures)
 

@@ -108,9 +108,7 @@ def test_an_expected_violation_must_be_found() -> None:
             "time limit",
             marks=pytest.mark.long,
         ),
-        pytest.param(
-            'walks = 5\nproperty = "all_committed"', "no safety or liveness property", marks=pytest.mark.long
-        ),
+        pytest.param('walks = 5\nproperty = "all_committed"', "reached by no walk", marks=pytest.mark.long),
         ("walks = 5\nlength = 1", "consistent is vacuous"),
     ],
 )
