@@ -134,6 +134,7 @@ def test_supports_many_instances_of_a_transition(name, configuration, verdict, a
     def finished(s: State) -> bool:
         return s.y == 2
 
+    model.final(finished)
     result = agree(model, Scope(), configurations=(configuration,), properties=(name,))
     assert result.verdict == verdict
     assert (result.counterexample and result.counterexample.steps[-1].arguments) == arguments

@@ -153,6 +153,7 @@ def test_a_checkpoint_whose_symmetry_was_not_fully_tested_starts_over(
 ):
     model, scope, path, write = make_shop(), Scope(ids=ids), tmp_path / "search", resume.write_checkpoint
     model.invariant(name="P")(lambda s: s.queue.view(len) <= 3)
+    model.final(lambda s: s.queue.view(len) == s.scope.places)
 
     def write_as_earlier_release(file, header, core, progress):
         del progress["assumes_symmetry"]

@@ -150,6 +150,11 @@ def go_on(s: Stairs) -> None:
     s.at = (s.at + 1) % 100
 
 
+@stairs.invariant()
+def is_on_the_stairs(s: Stairs) -> bool:
+    return s.at < 100
+
+
 LIMITED_MEMORY_SCRIPT = """
 import resource, sys
 from tests.checker.agreement import native
