@@ -14,16 +14,16 @@ from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import Selection
 from zabcheck.checker.exploration.query import read_options
 from zabcheck.gate import runner
-from zabcheck.gate.matrix import expand_tables
 
 pytestmark = [pytest.mark.slow, needs_core]
 
 # A change to the generator changes what these seeds draw. The tests with planted faults then fail.
-AT_BOUND = 18  # a state in which only a bound disables a step
-VACUOUS = 13  # a pass with a vacuous property
+AT_BOUND = 19  # a state in which only a bound disables a step
+VACUOUS = 16  # a vacuous property is the only doubt
+UNDECLARED_END = 18  # an undeclared end is the only doubt
 DECIDED_BY_FAULT = 11  # a leads_to that only a fault after its condition violates
-VIOLATED_BY_VARIANT = 15  # the repair corrects the violation
-UNCHECKED = 7  # a pass that leaves out a property because of its needs
+VIOLATED_BY_VARIANT = 6  # a violation that other options do not have
+UNCHECKED = 19  # a pass that leaves out a property because of its needs
 
 
 def assert_agreement(trial):
@@ -36,7 +36,7 @@ def test_everything_agrees_with_the_oracle(seed, tmp_path):
     assert_agreement(run_trial(seed, tmp_path))
 
 
-@pytest.mark.parametrize("seed", range(21, 25))
+@pytest.mark.parametrize("seed", range(20, 24))
 def test_warm_caches_change_nothing(seed, tmp_path):
     trial = run_trial(seed, tmp_path, warms_caches=True)
     assert_agreement(trial)
@@ -81,13 +81,16 @@ FAULTS = {
         ("zabcheck.checker.exploration.verdicts.find_vacuous", lambda *_: {}),
         {"native search: statuses", "walks: exercised without evidence"},
     ),
-    "the gate ignores fail-on-vacuous": (
-        VACUOUS,
-        (
-            "zabcheck.gate.command.expand_tables",
-            lambda *given, **_: expand_tables(*given, fails_on_vacuous=False),
-        ),
-        {"gate of check: status", "gate of simulate: status"},
+    "the pass rule is skipped": (
+        UNDECLARED_END,
+        ("zabcheck.checker.run.require_evidence", lambda _query, result, _run: result),
+        {
+            "drawn query: verdict",
+            "interpreted query: doubts",
+            "gate of check: status",
+            "fixture",
+            "walks: pass",
+        },
     ),
     "the gate drops caveats": (
         UNCHECKED,

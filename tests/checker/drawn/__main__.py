@@ -19,7 +19,7 @@ def main(arguments=None):
     parser.add_argument("--first-seed", type=int, default=0, metavar="N")
     parser.add_argument("--models", type=int, default=1, metavar="N", help="each seed gives one model")
     parser.add_argument("--warm-caches", action="store_true", help="repeat the searches with cached tables")
-    parser.add_argument("--engines-only", action="store_true", help="run only one search in each engine")
+    parser.add_argument("--engines-only", action="store_true", help="run only the plain searches")
     args = parser.parse_args(arguments)
     root = Path(tempfile.mkdtemp(prefix="zabcheck-drawn-"))
     compared, observed, seeds_by_kind, failed = Counter(), Counter(), defaultdict(list), 0

@@ -41,6 +41,8 @@ def compare_command(trial, command, result):
         run, kind = run_command(f"{command} --workers=1 --verbose"), command.split()[1]
     expected = {
         "verdict": result.verdict,
+        "reason": result.reason,
+        "remedy": result.remedy,
         "scope": result.scope,
         "properties": {name: prop.verdict for name, prop in result.properties.items()},
         "statuses": {name: prop.status for name, prop in result.properties.items()},
@@ -52,5 +54,8 @@ def compare_command(trial, command, result):
     trial.expect(f"{kind}: JSON", command, actual, expected)
     trial.expect(f"{kind}: exit code", command, run.exit_code, EXIT_CODES[result.verdict])
     trial.expect(f"{kind}: verdict on the screen", command, run.screen.partition(":")[0], result.verdict)
+    if result.doubts:
+        missing = list_missing([f"{result.reason} Action: {result.remedy}"], run.screen)
+        trial.expect(f"{kind}: reason and remedy missing on the screen", command, missing, [])
     missing = list_missing([caveat.text for caveat in result.caveats], run.screen)
     trial.expect(f"{kind}: caveats missing on the screen", command, missing, [])

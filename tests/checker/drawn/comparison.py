@@ -32,6 +32,8 @@ def run_trial(seed, folder, *, warms_caches=False, starts_processes=False, engin
             stack.enter_context(run_checks_in_process())
         with _report_crash(trial):
             trial.observed.update(_list_features(trial.full_answer))
+            trial.observed.update(_list_near_misses(trial.answer))
+            trial.observed[" ".join(["drawn query:", trial.answer.verdict, *trial.answer.doubts[:1]])] += 1
             (compare_engines if engines_only else _compare_everything)(trial)
     return trial
 
@@ -41,10 +43,9 @@ def _compare_everything(trial):
     searched, full_result = compare_searches(trial)
     walked = compare_walks(trial)
     trial.observed.update(f"oracle: property {verdict}" for verdict in trial.full_answer.verdicts.values())
-    trial.observed[f"oracle: query {trial.answer.verdict}"] += 1
     trial.observed.update(f"search: {prop.status}" for prop in searched.properties.values())
     trial.observed.update(f"caveat: {caveat.label}" for caveat in (*searched.caveats, *walked.caveats))
-    passes = searched.verdict == "holds"
+    passes = trial.answer.verdict == "holds"
     tests.add_assertion(
         "fixture", query, "holds()", passes=passes, caveats=searched.caveats if passes else None
     )
@@ -79,6 +80,23 @@ def _list_features(answer):
     return [name for name, is_present in features.items() if is_present]
 
 
+def _list_near_misses(answer):
+    """Return the cases near the edge of the pass rule that the drawn query has, each with its verdict."""
+    graph, holding = answer.graph, answer.list_with_verdict("holds")
+    has_cut_run = any(not graph.edges[number] for number in graph.bounded | graph.cut)
+    cases = {
+        "declared ends": "Deadlock" in answer.properties and answer.ends,
+        "only ends at a bound": "Deadlock" not in answer.properties and has_cut_run and not answer.ends,
+        "undeclared ends, and ends at a bound": "UNDECLARED_END" in answer.doubts and has_cut_run,
+        "an unset flag, and all transitions fire": "flag" in holding and not graph.unfired,
+        "an unset flag, and an unfired transition": "flag" in holding and graph.unfired,
+        "only goals": answer.verdicts and answer.list_names("goal") == list(answer.verdicts),
+        "no property": not answer.properties,
+        "a vacuous property": any(map(answer.is_vacuous, holding)),
+    }
+    return [f"pass rule: {name}: {answer.verdict}" for name, is_present in cases.items() if is_present]
+
+
 @contextmanager
 def _report_crash(trial):
     try:
@@ -92,7 +110,7 @@ def _cache_drawn_models():
     """Cache the tables of drawn models as those of built-in ones. A drawn model depends on nothing but its file."""
 
     def hash_code(model, scope):
-        source = Path(model.transitions["t0"].function.__code__.co_filename).read_text()
+        source = Path(next(iter(model.transitions.values())).function.__code__.co_filename).read_text()
         return hashlib.sha256(f"{source}{scope}".encode()).hexdigest()
 
     with (

@@ -1,4 +1,4 @@
-"""Compares the gate and its reports with the result that Python gets, with and without ``fail-on-vacuous``."""
+"""Compares the gate and its reports with the result that Python gets."""
 
 import html
 import json
@@ -12,11 +12,11 @@ from unittest import mock
 from xml.etree import ElementTree as ET
 
 from tests.checker.drawn.command_line import list_missing, run_command
-from tests.checker.drawn.oracle import LIVENESS_KINDS
 from tests.checker.drawn.walks import FEW_WALKS
 from zabcheck.gate import process
 
 EXIT_CODES = {"passed": 0, "failed": 1, "undecided": 3}
+STATUS_BY_VERDICT = {"holds": "passed", "violated": "failed", "incomplete": "undecided"}
 MARKS = {"✓": "passed", "✗": "failed", "?": "undecided", "–": "skipped"}
 STATUS_BY_JUNIT_TAG = {"failure": "failed", "error": "undecided", "skipped": "skipped"}
 
@@ -55,39 +55,17 @@ def compare_gate(trial, result):
     table = {key: [value] if isinstance(value, list) else value for key, value in table.items()}
     table |= {"seed": trial.seed, "walks": FEW_WALKS} if result.walks else {"expect": "holds"}
     command = "simulate" if result.walks else "check"
-    for is_strict in (False, True):
-        file = Path(f"{command}{'-strict' * is_strict}.toml")
-        lines = [f"fail-on-vacuous = {json.dumps(is_strict)}", f"[[{command}]]"]
-        file.write_text(
-            "\n".join([*lines, *(f"{key} = {json.dumps(value)}" for key, value in table.items()), ""])
-        )
-        status = (_predict_walks if result.walks else _predict_search)(trial, result, is_strict=is_strict)
-        trial.observed[f"gate: {file.stem} {status}"] += 1
-        _compare_reports(trial, f"gate of {command}", f"zabcheck gate {file}", result, status)
+    file = Path(f"{command}.toml")
+    file.write_text(
+        "\n".join([f"[[{command}]]", *(f"{key} = {json.dumps(value)}" for key, value in table.items()), ""])
+    )
+    status = _predict_walks(result) if result.walks else STATUS_BY_VERDICT[trial.answer.verdict]
+    trial.observed[f"gate: {command} {status}"] += 1
+    _compare_reports(trial, f"gate of {command}", f"zabcheck gate {file}", result, status)
 
 
-def _predict_search(trial, result, *, is_strict):
-    if result.verdict != "holds":
-        return "failed" if result.verdict == "violated" else "undecided"
-    is_empty = not trial.answer.list_with_verdict("holds", "reached")
-    return "failed" if is_strict and (result.vacuous or is_empty) else "passed"
-
-
-def _predict_walks(trial, result, *, is_strict):
-    answer = trial.answer
-    if result.verdict == "violated":
-        return "failed"
-    if is_strict and set(answer.verdicts) <= set(answer.list_with_verdict("not checked")):
-        return "failed"
-    if set(answer.verdicts) <= {*answer.list_names("goal"), *answer.list_with_verdict("not checked")}:
-        return "undecided"
-    if not result.walks.steps:
-        return "undecided"
-    if is_strict and result.vacuous:
-        return "failed"
-    required = answer.list_names(*LIVENESS_KINDS, *["goal"] * bool(trial.case.query.properties))
-    is_undecided = any(result.properties[name].status == "undecided" for name in required)
-    return "undecided" if is_strict and is_undecided else "passed"
+def _predict_walks(result):
+    return "passed" if result.has_finished_walks else STATUS_BY_VERDICT[result.verdict]
 
 
 def _list_required_texts(trial, result, status):
@@ -113,12 +91,10 @@ def _compare_reports(trial, kind, command, result, status):
         "JUnit": next((name for tag, name in STATUS_BY_JUNIT_TAG.items() if case.findall(tag)), "passed"),
         "Markdown": MARKS.get(re.search(r"^\| ([^ |])", markdown, re.MULTILINE)[1]),
     }
-    expected = dict.fromkeys(statuses, status)
-    if status == "passed" and result.vacuous:
-        expected |= {"JUnit": "skipped", "Markdown": "skipped"}
-    trial.expect(f"{kind}: status", f"{command} ({cell['reason']})", statuses, expected)
+    subject, expected = f"{command} ({cell['reason']})", dict.fromkeys(statuses, status)
+    trial.expect(f"{kind}: status", subject, statuses, expected)
     expected = {"caveats": list(map(str, result.caveats)), "vacuous": list(result.vacuous)}
-    trial.expect(f"{kind}: JSON", command, {key: cell.get(key) for key in expected}, expected)
+    trial.expect(f"{kind}: JSON", subject, {key: cell.get(key) for key in expected}, expected)
     outputs = {
         "JUnit": " ".join(text for each in junit.iter() for text in (each.text or "", *each.attrib.values())),
         "Markdown": html.unescape(re.sub(r"\\(\W|_)", r"\1", markdown)),

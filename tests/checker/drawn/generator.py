@@ -3,119 +3,43 @@
 import random
 import re
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from textwrap import indent
 
+from tests.checker.drawn.edits import REPAIRS, remove_violations, settle_doubts
 from tests.checker.drawn.oracle import LIVENESS_KINDS, Oracle, Query
 from tests.checker.drawn.state_graph import TooLargeError
+from tests.checker.drawn.templates import (
+    ASSERTION,
+    CONDITIONS,
+    EFFECTS,
+    FLAG_PROPERTIES,
+    HEADER,
+    IDLE_TRANSITIONS,
+    NODE_CHOICES,
+    NODE_CONDITIONS,
+    NODE_EFFECTS,
+    NODE_PROGRESS_EFFECTS,
+    PROGRESS_EFFECTS,
+    SHARING_EFFECTS,
+    SKIPPING_KEYWORDS,
+    STEP_CONDITIONS,
+    SUMMARY,
+    TRANSITION_KINDS,
+)
 
 MIN_STATES = 6
 VARIANT = "off-by-one"
-
-HEADER = """\
-from dataclasses import dataclass, field, replace
-
-from zabcheck.checker import Id, Model, SetOf, choose, ignored, option, require, require_bound
-
-IDS = tuple(map(Id, {names!r}))
-
-@dataclass(frozen=True)
-class Scope:
-    limit: int = option(2, "the highest value to which g counts")
-    quorum: int = option(2, "a number of nodes, and not the name of a zoo.cfg")
-    audit: int = option(0, "1 enables more properties, and changes no step")
-
-@dataclass(frozen=True)
-class Msg:
-    to: object
-    v: int
-
-@ignored("seen")
-@dataclass
-class State:
-    scope: Scope
-    x: dict
-    g: int = 0
-    owner: object = None
-    seen: int = 0
-    net: SetOf = field(default_factory=SetOf)
-
-def count(messages, i):
-    return sum(m.to == i for m in messages)
-
-model = Model("drawn", "A drawn model", Scope)
-ids = model.identities(lambda scope: IDS)
-model.initial(lambda scope: [State(scope, dict.fromkeys(IDS, 0), g) for g in range({initial_states})])
-checked = model.assertion("asserted", "An assertion.")
-"""
-
-# In these templates, `i` is a node, {k} a number from 0 to 2, and {op} a comparison.
-CONDITIONS = (
-    "s.g {op} {k}",
-    "s.g {op} {k}",
-    "s.g {op} s.scope.limit",
-    "s.owner is None",
-    "not s.net",
-    "len(s.net) < 2",
-    "all(s.x[j] {op} {k} for j in IDS)",
-    "any(s.x[j] {op} {k} for j in IDS)",
-    "sum(s.x[j] > 0 for j in IDS) {op} s.scope.quorum",
-    "all(s.x[m.to] {op} m.v for m in s.net)",
-)
-NODE_CONDITIONS = (
-    "s.x[i] {op} {k}",
-    "s.x[i] {op} s.g",
-    "s.owner != i",
-    "Msg(i, 0) not in s.net",
-    "s.net.view(count, i) == 0",
-    "not s.net.of(Msg, to=i, v=1)",
-)
-# These effects cannot be repeated forever.
-PROGRESS_EFFECTS = ("require(s.g < s.scope.limit); s.g += 1",)
-NODE_PROGRESS_EFFECTS = (
-    "require(s.x[i] < s.scope.quorum); s.x[i] += 1",
-    "require(s.x[i] == 0); s.x[i] = 1; s.net.add(Msg(i, s.g % 2))",
-    "require(s.owner is None); s.owner = i",
-)
-EFFECTS = (
-    "require(s.g != {k}); s.g = {k}",
-    "s.g = choose((0, 1))",
-    "s.g = min(s.g + 1, s.scope.limit)",
-    "s.g = choose(range(s.scope.limit, -1, -2))",
-    "require(s.owner is not None); s.owner = None",
-)
-NODE_EFFECTS = (
-    "s.x[i] = (s.x[i] + 1) % 3; s.seen += 1",
-    "require(s.x[i] > 0); s.x[i] = 0",
-    "s.owner = i",
-    "s.x[i] = s.scope.quorum % 3",
-    "s.net.update(Msg(j, 0) for j in IDS if j != i)",
-)
-NODE_CHOICES = (
-    "i = choose(IDS)",
-    "i = choose(IDS)",
-    "m = choose(s.net); i = m.to; s.net.remove(m)",
-    "m = choose(s.net); i = m.to; s.x[i] = m.v",
-)
-SUMMARY = "(s.g, sorted(s.x[j] for j in IDS), len(s.net))"
-STEP_CONDITIONS = ("s.x[i] <= t.x[i]", "s.g <= t.g", "len(s.net) <= len(t.net)")
-TRANSITION_KINDS = {
-    "fair=True": 4,
-    "fair='strongly'": 2,
-    "fair=False": 1,
-    "fault=True": 1,
-    "intervention=True": 1,
+ALL_KINDS = ("invariant", "goal", "liveness", "step", "final")
+# The kinds of properties that a model may have, with their weights. With few of them, a check may test nothing.
+PROPERTY_KINDS = {
+    ALL_KINDS: 20,
+    (): 1,
+    ("goal",): 1,
+    ("final",): 1,
+    ("goal", "final"): 1,
+    ("flag", "final"): 3,
 }
-SKIPPING_KEYWORDS = ("opt_in=True", "needs={'audit': 1}")
-
-# Edits that a user might make after a violation, as (pattern, replacement). None adds a state.
-REPAIRS = (
-    (r"fair=(True|False)", "fair='strongly'"),
-    (r"(fault|intervention)=True", "fair=True"),
-    (r"fair=False", "fault=True"),
-    (r"require\(", "require_bound("),
-    *((rf"(def t{number}\(.*\n)", r"\1    require(False)\n") for number in range(3)),
-)
 
 
 @dataclass(frozen=True)
@@ -143,27 +67,29 @@ class _Generator:
         self._random = draws
         self._has_bounds = self._chance(0.6)
         self._is_lopsided = self._has_bounds and self._chance(0.35)
-        self._terminates = self._chance(0.35)  # other models have few states without a successor
+        self._terminates = self._chance(0.7)  # other models have few states without a successor
+        (self._kinds,) = draws.choices(list(PROPERTY_KINDS), PROPERTY_KINDS.values())
+        self._has_flag = "flag" in self._kinds or (self._kinds is ALL_KINDS and self._chance(0.2))
 
     def draw_case(self):
-        names, initial_states = self._random.choice(("ab", "ab", "abc")), self._random.choice((1, 1, 2))
-        parts = [
-            HEADER.format(names=names, initial_states=initial_states),
-            *map(self._draw_transition, range(self._random.randint(3, 5))),
-            *self._draw_properties(),
-            self._draw_variant(),
-        ]
-        oracle = Oracle(source := "\n".join(parts))
+        source = self._draw_source()
+        oracle = Oracle(source)
         query = self._draw_query(oracle)
-        oracle = Oracle(source := source + self._draw_leads_to(oracle.answer(query).graph))
+        if self._terminates and not oracle.answer(query).ends and self._chance(0.5):
+            return None
+        if self._kinds is ALL_KINDS:
+            source += self._draw_leads_to(oracle.answer(query).graph)
         # Nearly every model violates some property, but the front ends differ most on a pass.
-        if self._chance(0.6):
-            source, query = self._make_pass(source, oracle, query)
+        if self._chance(0.8):
+            source, query = settle_doubts(self._random, *remove_violations(self._random, source, query))
+        source += self._draw_guarantees(Oracle(source))
         oracle = Oracle(source)
         if len(oracle.answer(query).graph.states) < MIN_STATES:
             return None
         failing_query = self._draw_failing_query(oracle, query)
-        oracle.answer(Query(oracle.answer(query).options))  # the graph without the variant must be small too
+        # The graphs without the variant, and without the bounds that a guarantee needs, must be small too.
+        oracle.answer(Query(oracle.answer(query).options))
+        oracle.answer(replace(query, is_for_walks=True))
         return Case(source, self._draw_repair(source, failing_query), query, failing_query, self._is_lopsided)
 
     def _chance(self, probability):
@@ -179,6 +105,16 @@ class _Generator:
             return f"({self._fill(templates)} {self._random.choice(('and', 'or', 'or'))} {self._fill(templates)})"
         return self._fill(templates)
 
+    def _draw_source(self):
+        names, initial_states = self._random.choice(("ab", "ab", "abc")), self._random.choice((1, 1, 2))
+        transitions = [self._draw_transition(number) for number in range(self._random.randint(3, 5))]
+        if self._has_flag and self._chance(0.25):
+            transitions.append(self._random.choice(IDLE_TRANSITIONS))
+        parts = [HEADER.format(names=names, initial_states=initial_states)]
+        if any("checked" in each for each in transitions) or (self._kinds is ALL_KINDS and self._chance(0.1)):
+            parts.append(ASSERTION)
+        return "\n".join([*parts, *transitions, *self._draw_properties(), self._draw_variant()])
+
     def _draw_transition(self, number):
         has_parameter = self._chance(0.6)
         has_node = has_parameter or self._chance(0.6)
@@ -192,16 +128,20 @@ class _Generator:
         elif self._has_bounds and self._chance(0.4):
             body += [f"require_bound({self._draw_condition(has_node=has_node)})"]
         body += [self._draw_effect(has_node=has_node) for _ in range(self._random.choice((1, 1, 2)))]
-        if self._chance(0.25):
+        if "step" in self._kinds and self._chance(0.25):
             first, second = (self._draw_condition(has_node=has_node) for _ in range(2))
             # With this guard or bound, the assertion fails only in disabled steps.
             guard = self._random.choice(
-                ("", f"; require({first})", *[f"; require_bound({first})"] * 2 * self._has_bounds)
+                ("", *[f"; require({first})"] * 2, *[f"; require_bound({first})"] * 2 * self._has_bounds)
             )
             condition = first if guard else f"{first} or {second}"
             body.insert(
                 self._random.randint(0, len(body)), f"checked.check({condition}, lambda: 'false'){guard}"
             )
+        if self._has_flag and self._chance(0.3):
+            body.append(f"if {' and '.join(self._draw_condition() for _ in range(3))}: s.error = True")
+        if not self._terminates and self._chance(0.15):
+            body.append(self._random.choice(SHARING_EFFECTS))
         if has_node and not has_parameter:
             body.insert(0, self._random.choice(NODE_CHOICES))
         (kind,) = self._random.choices(list(TRANSITION_KINDS), TRANSITION_KINDS.values())
@@ -217,23 +157,29 @@ class _Generator:
         )
 
     def _draw_properties(self):
-        yield self._draw_property("invariant", "inv", terms=2)
-        yield self._draw_property("invariant", "inv2", terms=4)
-        coverage = ["reached_with={'limit': 3}"] * self._chance(0.3)
-        yield self._draw_property("goal", "goal", *coverage, terms=2)
-        for number in "12":
-            yield self._draw_property("eventually", f"ev{number}")
-            yield self._draw_property("recoverable", f"rec{number}")
-        yield self._draw_property("leads_to", "lead1")
-        if self._chance(0.25):
+        if "invariant" in self._kinds:
+            yield self._draw_property("invariant", "inv", terms=2)
+            yield self._draw_property("invariant", "inv2", terms=4)
+        if "goal" in self._kinds:
+            coverage = ["reached_with={'limit': 3}"] * self._chance(0.3)
+            yield self._draw_property("goal", "goal", *coverage, terms=2)
+        if "liveness" in self._kinds:
+            for number in "12":
+                yield self._draw_property("eventually", f"ev{number}")
+                yield self._draw_property("recoverable", f"rec{number}")
+            yield self._draw_property("leads_to", "lead1")
+        if self._has_flag:
+            yield self._random.choice(FLAG_PROPERTIES)
+        if self._kinds and self._chance(0.25):
             yield self._draw_property("goal", "stall", "exempts='a stall'", terms=2)
-        if self._terminates or self._chance(0.7):
-            body = f"return {self._draw_condition()} and {self._draw_condition()}"
-            yield _format_function("@model.final", "final(s)", body)
+        if "final" in self._kinds and self._chance(0.5):
+            condition = f"{self._draw_condition()} and {self._draw_condition()}"
+            body = self._random.choice((condition, condition, "True", "False"))
+            yield _format_function("@model.final", "final(s)", f"return {body}")
         if self._chance(0.25):
             body = f"return {self._draw_condition()} or {self._draw_condition()}"
             yield _format_function("@model.constraint", "small(s)", body)
-        if self._chance(0.4):
+        if "step" in self._kinds and self._chance(0.4):
             body = f"return {self._random.choice(STEP_CONDITIONS)} or {self._draw_condition(has_node=True)}"
             yield _format_function("@model.step_property(over=ids)", "step(s, t, i)", body)
 
@@ -263,13 +209,16 @@ class _Generator:
 
     def _draw_property(self, kind, name, *keywords, terms=1):
         has_node = self._chance(0.4)
-        parameters, keywords = "s" + ", i" * has_node, [*["over=ids"] * has_node, *keywords]
+        domain = "over=lambda scope: ()" if self._chance(0.05) else "over=ids"
+        parameters, keywords = "s" + ", i" * has_node, [*[domain] * has_node, *keywords]
         if kind in ("eventually", "recoverable") and self._chance(0.5):
             keywords.append(f"when=lambda {parameters}: {self._draw_condition(has_node=has_node)}")
         if kind in LIVENESS_KINDS and self._chance(0.3):
             keywords.append(f"spare_bounds=lambda s: {self._draw_condition()}")
         if kind != "goal" and self._chance(0.3):
             keywords.append("exercised_by='goal'")
+        if kind != "goal" and self._chance(0.08):
+            keywords.append("idle='nothing tests it'")
         if kind != "goal" and self._chance(0.15):
             keywords.append(self._random.choice(SKIPPING_KEYWORDS))
         body = (" and " if kind == "goal" else " or ").join(
@@ -286,37 +235,27 @@ class _Generator:
     def _draw_variant(self):
         """Return a variant that gives another scope when it is applied twice."""
         option = self._random.choice(("limit", "quorum"))
-        keywords = ", caught_by=('inv',)" * self._chance(0.5) + ", needs={'limit': 3}" * self._chance(0.2)
+        is_caught = "invariant" in self._kinds and self._chance(0.5)
+        keywords = ", caught_by=('inv',)" * is_caught + ", needs={'limit': 3}" * self._chance(0.2)
         body = f"return replace(scope, {option}=scope.{option} {self._random.choice('+-')} 1)"
         return _format_function(f"@model.variant({VARIANT!r}, 'off by one'{keywords})", "shift(scope)", body)
 
+    def _draw_guarantees(self, oracle):
+        names = [name for name in oracle.selectable if name not in ("goal", "Deadlock")]
+        if not names or self._chance(0.7):
+            return ""
+        return f"model.guarantees = {dict.fromkeys(self._random.choices(names, k=2), 'a claim')}\n"
+
     def _draw_query(self, oracle):
         options = {name: self._random.randint(1, 3) for name in ("limit", "quorum") if self._chance(0.4)}
-        selected = self._random.sample(oracle.selectable, self._random.choice((0, 0, 0, 1, 2, 3)))
-        selected += ["goal"] * (bool(selected) and "goal" not in selected and self._chance(0.3))
-        return Query(
-            options | ({"audit": 1} if self._chance(0.1) else {}),
-            (VARIANT,) * self._chance(0.5),
-            tuple(selected),
-        )
-
-    def _make_pass(self, source, oracle, query):
-        """Return a source and a query that leave out the violated properties, and perhaps the inconclusive ones."""
-        answer = oracle.answer(oracle.reselect(query, oracle.selectable))
-        failing = answer.list_with_verdict("violated", *["incomplete"] * self._chance(0.5))
-        failing = [name for name in failing if name != "goal"]  # a goal counts only if it is selected
-        for name in failing:
-            if name == "Deadlock":
-                source = re.sub(r"@model.final\n.*\n.*\n", "", source)
-            elif name == "asserted":
-                source = re.sub(r" +checked.check.*\n", "", source)
-            else:  # an omitted property stays in the model, where a front end could mistake it for one that holds
-                decorator = rf"(@model\.\w+\()(?!.*(?:opt_in|needs))(.*\ndef {name}\()"
-                keyword = self._random.choice(SKIPPING_KEYWORDS)
-                source = re.sub(decorator, rf"\1{keyword}, \2", source)
-                source = re.sub(rf"(leads_to\((?!.*(?:opt_in|needs)).*, {name})\b", rf"\1, {keyword}", source)
-        selected = tuple(name for name in query.properties if name not in failing)
-        return source, Query(query.options, query.variants, selected)
+        count = min(len(oracle.selectable), self._random.choice((0, 0, 0, 1, 2, 3)))
+        selected = self._random.sample(oracle.selectable, count)
+        if selected and "goal" in oracle.selectable and "goal" not in selected and self._chance(0.3):
+            selected.append("goal")
+        if self._chance(0.2):
+            audit = self._random.randrange(2)
+            options["audit"] = 1 if selected else audit  # 0 is an error if a selected property needs 1
+        return Query(options, (VARIANT,) * self._chance(0.5), tuple(selected))
 
     def _draw_failing_query(self, oracle, query):
         if oracle.answer(query).verdict == "violated":

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache, cached_property
 from itertools import pairwise
 
+from tests.checker.drawn.pass_rule import list_doubts
 from tests.checker.drawn.plain_dsl import ReadRecorder, load_model
 from tests.checker.drawn.state_graph import StateGraph
 
@@ -20,6 +21,7 @@ class Query:
     options: dict = field(default_factory=dict)
     variants: tuple = ()
     properties: tuple = ()
+    is_for_walks: bool = False
 
     @property
     def keywords(self):
@@ -48,7 +50,9 @@ class Oracle:
         scope = self.model.scope(**options)
         for name in query.variants:
             scope = self.model.declarations[name].function(scope)
-        return Answer(self.properties, query.properties, options, self._build_graph(scope))
+        return Answer(
+            self.properties, self.model.guarantees, query.properties, options, self._build_graph(scope)
+        )
 
     def find_cause(self, query, states, actions):
         """Return the number of a run's first step that does not exist without the variants, or ``None``."""
@@ -77,68 +81,93 @@ class Oracle:
         for needs in (
             *(prop.needs for prop in selected or catching),
             *(self.properties[prop.exercised_by].reached_with for prop in selected if prop.exercised_by),
+            *self._list_guarantee_needs(query),
         ):
             options |= {name: max(value, options[name]) for name, value in needs.items()}
         return options | query.options
+
+    def _list_guarantee_needs(self, query):
+        """Yield the options with which a plain check exercises each guarantee, unless the query sets a lower one."""
+        if query.properties or query.variants or query.is_for_walks:
+            return
+        for prop in map(self.properties.get, self.model.guarantees):
+            if prop.exercised_by:
+                needs = prop.needs | self.properties[prop.exercised_by].reached_with
+                if all(query.options.get(name, value) >= value for name, value in needs.items()):
+                    yield needs
 
 
 class Answer:
     """The result of an exhaustive search that continues after a violation."""
 
-    def __init__(self, properties, selected, options, graph):
-        self._properties, self._selected, self.options, self.graph = properties, selected, options, graph
+    def __init__(self, properties, guarantees, selected, options, graph):
+        self.properties, self.guarantees, self.selected = properties, guarantees, selected
+        self.options, self.graph = options, graph
         self._stalls = [prop for prop in properties.values() if prop.exempts]
         self._exempt = set().union(*map(self._find_satisfying, self._stalls))
 
     @cached_property
     def verdicts(self):
         """The verdict of each property that a result lists."""
-        by_default = [name for name, prop in self._properties.items() if not prop.opt_in]
-        verdicts = {name: self._decide(self._properties[name]) for name in self._selected or by_default}
+        by_default = [name for name, prop in self.properties.items() if not prop.opt_in]
+        verdicts = {name: self._decide(self.properties[name]) for name in self.selected or by_default}
         checked = {
-            self._properties[name].kind for name, verdict in verdicts.items() if verdict != "not checked"
+            self.properties[name].kind for name, verdict in verdicts.items() if verdict != "not checked"
         }
         # A stall is listed as an ordinary goal only if there is no property from which it exempts.
         has_exemptions = not checked.isdisjoint(("final", *LIVENESS_KINDS))
         return {
             name: each
             for name, each in verdicts.items()
-            if not (has_exemptions and self._properties[name].exempts)
+            if not (has_exemptions and self.properties[name].exempts)
         }
 
     @property
     def verdict(self):
+        return "incomplete" if self.doubts else self._combine_verdicts()
+
+    @cached_property
+    def doubts(self):
+        """Why the search is no pass, although its properties hold."""
+        return list_doubts(self) if self._combine_verdicts() == "holds" else []
+
+    @cached_property
+    def ends(self):
+        """The states without a successor that no bound, constraint or exemption excuses."""
+        terminal = {number for number, edges in enumerate(self.graph.edges) if not edges}
+        return terminal - self._exempt - self.graph.bounded - self.graph.cut
+
+    def _combine_verdicts(self):
         """Only selected goals count, and an unreached one only if all other properties are decided."""
         found = {
-            self.verdicts[name] for name in self._selected or self.list_names(*SAFETY_KINDS, *LIVENESS_KINDS)
+            self.verdicts[name] for name in self.selected or self.list_names(*SAFETY_KINDS, *LIVENESS_KINDS)
         }
         if "violated" not in found and "incomplete" in found:
             return "incomplete"
         return "violated" if found & {"violated", "unreached"} else "holds"
 
     def list_names(self, *kinds):
-        return [name for name in self.verdicts if self._properties[name].kind in kinds]
+        return [name for name in self.verdicts if self.properties[name].kind in kinds]
 
     def list_with_verdict(self, *verdicts):
         return [name for name, verdict in self.verdicts.items() if verdict in verdicts]
 
     def find_violating(self, name):
         """Return the states that violate an invariant, or the deadlocks."""
-        prop, graph = self._properties[name], self.graph
+        prop, graph = self.properties[name], self.graph
         if prop.kind == "final":
-            terminal = {number for number, edges in enumerate(graph.edges) if not edges}
-            return terminal - self._find_satisfying(prop) - self._exempt - graph.bounded - graph.cut
+            return self.ends - self._find_satisfying(prop)
         satisfying = [graph.find_states(prop.function, each) for each in prop.list_arguments(graph.scope)]
-        return graph.everything - set.intersection(*satisfying)
+        return graph.everything - graph.everything.intersection(*satisfying)
 
     def is_ever_true(self, name):
         """Return whether a reachable state satisfies a goal, or the goal of a liveness property."""
-        prop = self._properties[name]
+        prop = self.properties[name]
         return bool(self._find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self._exempt))
 
     def is_never_triggered(self, name):
         """Return whether no run reaches the property's coverage goal or condition, or evaluates the assertion."""
-        prop, graph = self._properties[name], self.graph
+        prop, graph = self.properties[name], self.graph
         if prop.exercised_by and not self.is_ever_true(prop.exercised_by):
             return True
         if prop.kind == "assertion":
@@ -146,11 +175,17 @@ class Answer:
         return not any(graph.find_states(prop.when, each) for each in prop.list_arguments(graph.scope))
 
     def is_vacuous(self, name):
-        if self.verdicts[name] != "holds" or name == "Deadlock":
+        prop = self.properties[name]
+        if self.verdicts[name] != "holds" or prop.kind == "final":
             return False
-        return self.is_never_triggered(name) or self._reads_only_constants(self._properties[name])
+        # An error flag that no transition sets has been tested, provided that each of them had its turn.
+        # With ``idle=``, the model says that it expects the fields to change.
+        may_be_constant = prop.kind in ("invariant", "step_property") and not (
+            self.graph.unfired or prop.idle
+        )
+        return self.is_never_triggered(name) or (self.reads_only_constants(prop) and not may_be_constant)
 
-    def _reads_only_constants(self, prop):
+    def reads_only_constants(self, prop):
         if prop.kind == "assertion":
             return False
         reads, scope = set(), self.graph.scope
@@ -178,13 +213,13 @@ class Answer:
         if any(getattr(graph.scope, name) < value for name, value in prop.needs.items()):
             return "not checked"
         if prop.kind == "goal":
-            may_lie_beyond = graph.cut and prop.name in self._selected
+            may_lie_beyond = graph.cut and prop.name in self.selected
             return (
                 "reached" if self.is_ever_true(prop.name) else "incomplete" if may_lie_beyond else "unreached"
             )
         if prop.kind in LIVENESS_KINDS:
             found = {self._decide_liveness(prop, arguments) for arguments in instances}
-            return next(verdict for verdict in ("violated", "incomplete", "holds") if verdict in found)
+            return next((verdict for verdict in ("violated", "incomplete") if verdict in found), "holds")
         if prop.kind in STATE_KINDS:
             return "violated" if self.find_violating(prop.name) else "holds"
         failed = graph.failed_at_bound.union(*(edge.failed for edges in graph.edges for edge in edges))
@@ -214,14 +249,14 @@ class Answer:
 
     def is_counterexample(self, name, arguments, lasso):
         """Return whether ``lasso`` violates an instance of a linear property, and depends on no bound."""
-        prop, graph = self._properties[name], self.graph
+        prop, graph = self.properties[name], self.graph
         formula = graph.specification.state_property(prop.kind, *self._find_trigger_and_goal(prop, arguments))
         return graph.specification.is_counterexample(lasso, formula, graph.bounded | graph.cut)
 
     def depends_on_later_faults(self, name):
         """Return whether a ``leads_to`` would have another verdict if a fault cancelled its goal."""
-        return self._decide(replace(self._properties[name], kind="eventually")) != self.verdicts[name]
+        return self._decide(replace(self.properties[name], kind="eventually")) != self.verdicts[name]
 
     def list_discarded_failures(self):
-        """Return (assertion, transition) for each warning on an assertion that fails only in disabled steps."""
+        """Return (assertion, transition) for each checked assertion that fails only in disabled steps."""
         return sorted(pair for pair in self.graph.discarded if self.verdicts.get(pair[0]) == "holds")

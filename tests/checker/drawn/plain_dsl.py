@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Callable
+from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial, partialmethod
 from types import ModuleType, SimpleNamespace
@@ -62,6 +63,7 @@ class Declaration:
     opt_in: bool = False
     needs: dict = field(default_factory=dict)
     exercised_by: str = ""
+    idle: str = ""
     reached_with: dict = field(default_factory=dict)
     caught_by: tuple = ()
 
@@ -73,6 +75,7 @@ class Model:
     def __init__(self, _name, _description, scope):
         self.scope = scope
         self.declarations = {}
+        self.guarantees = {}
 
     def select(self, *kinds):
         return [each for each in self.declarations.values() if each.kind in kinds]
@@ -146,6 +149,16 @@ def run_step(function, state, arguments):
             yield after, _running.assertions
 
 
+def depends_on_sharing(function, state, arguments):
+    """Return whether a step has other successors in Python, where an assignment shares an object."""
+
+    def list_successors(*, shares):
+        states = _run_choices(function, state, arguments, has_bounds=True, shares=shares)
+        return [list_fields(after) for after in states if after]
+
+    return list_successors(shares=True) != list_successors(shares=False)
+
+
 def run_without_bounds(function, state, arguments):
     """Yield for each combination of choices: the assertions that fail within the bounds, whether the step is enabled
     without bounds, and whether one is false."""
@@ -154,15 +167,15 @@ def run_without_bounds(function, state, arguments):
         yield failed, after is not None, _running.is_beyond_bound
 
 
-def _run_choices(function, state, arguments, *, has_bounds):
+def _run_choices(function, state, arguments, *, has_bounds, shares=False):
     """Yield the next state, or ``None`` if the step is disabled, for each combination of choices."""
     choices = []
     while True:
         _running.choices, _running.sizes, _running.assertions = choices, [], {}
         _running.has_bounds, _running.is_beyond_bound = has_bounds, False
-        after = type(state)(**vars(state) | {"x": dict(state.x), "net": SetOf(state.net)})
+        after = type(state)(**{name: copy(value) for name, value in vars(state).items()})
         try:
-            function(after, *arguments)
+            function(after if shares else _CopyingState(after), *arguments)
         except DisabledError:
             after = None
         yield after
@@ -173,10 +186,23 @@ def _run_choices(function, state, arguments, *, has_bounds):
         choices[-1] += 1
 
 
+class _CopyingState:
+    """Stands in for a state, and stores a copy of each assigned object, as the manual says of the checker."""
+
+    def __init__(self, state):
+        object.__setattr__(self, "__dict__", vars(state))
+
+    def __setattr__(self, name, value):
+        vars(self)[name] = copy(value)
+
+
 def list_fields(state):
-    """Return the values that identify a state, by field. The field ``seen`` is declared as ignored."""
+    """Return the values that identify a state, by field.
+
+    The field ``seen`` is declared as ignored, and each step leaves ``left`` and ``right`` as it found them.
+    """
     counters = {("x", node): value for node, value in state.x.items()}
-    return counters | {"g": state.g, "owner": state.owner, "net": frozenset(state.net)}
+    return counters | {"g": state.g, "owner": state.owner, "error": state.error, "net": frozenset(state.net)}
 
 
 def rename_nodes(state, renaming):

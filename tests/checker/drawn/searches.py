@@ -1,11 +1,13 @@
 """Compares the exhaustive search with the oracle, for each engine and store, with symmetry, and after a checkpoint."""
 
 import re
+from itertools import groupby
 from pathlib import Path
 
 import zabcheck
-from tests.checker.drawn.counterexamples import compare_counterexamples
-from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS
+from tests.checker.drawn.counterexamples import compare_counterexamples, compare_run_to_end
+from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS, STEP_KINDS
+from tests.checker.drawn.pass_rule import DOUBTS, find_undeclared_ends
 from zabcheck.checker import Limits, Options, UsageError
 from zabcheck.model_loader import load_model
 
@@ -18,21 +20,37 @@ def search(model, query, engine="native", **options):
 
 
 def compare_engines(trial):
-    """Return the native engine's result for all properties, with all their counterexamples."""
-    model, query, draws = load_model(trial.file), trial.all_properties, trial.random
-    store, workers = draws.choice(("fingerprint", "exact")), draws.choice((1, 1, 1, 2))
-    full_result = _compare_search(trial, "native search", model, query, store=store, workers=workers)
-    _compare_search(trial, "interpreted search", model, query, engine="interpreted")
-    return full_result
+    """Return the native engine's results for the drawn query, and for all properties with all their counterexamples."""
+    model, draws = load_model(trial.file), trial.random
+    native = {"store": draws.choice(("fingerprint", "exact")), "workers": draws.choice((1, 1, 1, 2))}
+    full_result = _compare_search(trial, "native search", model, trial.all_properties, **native)
+    _compare_search(trial, "native search", model, trial.exercised, **native)
+    for query in (trial.all_properties, trial.exercised):
+        _compare_search(trial, "interpreted search", model, query, engine="interpreted")
+    _compare_search(
+        trial, "interpreted query", model, trial.case.query, engine="interpreted", all_violations=False
+    )
+    return _compare_search(trial, "drawn query", model, trial.case.query, all_violations=False), full_result
 
 
 def compare_searches(trial):
-    """Return the results for the drawn query, and of `compare_engines`."""
-    model, query, draws = load_model(trial.file), trial.all_properties, trial.random
-    full_result = compare_engines(trial)
+    """Return the results of `compare_engines`."""
+    model, draws = load_model(trial.file), trial.random
+    results = compare_engines(trial)
+    query = draws.choice((trial.all_properties, trial.exercised))
     symmetric = trial.select(
         *(name for name in query.properties if _allows_symmetry(trial.oracle.properties[name]))
     )
+    if symmetric.properties:
+        _compare_symmetric_search(trial, model, symmetric)
+    if symmetric.properties and not trial.case.is_lopsided and draws.random() < 0.4:
+        _compare_resumed_search(trial, model, symmetric, symmetry=True)
+    else:
+        _compare_resumed_search(trial, model, draws.choice((query, trial.case.query)))
+    return results
+
+
+def _compare_symmetric_search(trial, model, symmetric):
     try:
         _compare_search(trial, "symmetric search", model, symmetric, symmetry=True)
     except UsageError as error:
@@ -43,11 +61,6 @@ def compare_searches(trial):
         kinds = {trial.oracle.properties[name].kind for name in symmetric.properties}
         holds = trial.answer.graph.has_symmetric_bounds or kinds.isdisjoint(("final", *LIVENESS_KINDS))
         trial.expect("symmetry is accepted only if it holds", subject, holds, True)
-    if not trial.case.is_lopsided and draws.random() < 0.4:
-        _compare_resumed_search(trial, model, symmetric, symmetry=True)
-    else:
-        _compare_resumed_search(trial, model, query)
-    return _compare_search(trial, "drawn query", model, trial.case.query, all_violations=False), full_result
 
 
 def _allows_symmetry(prop):
@@ -68,6 +81,7 @@ def _compare_search(trial, kind, model, query, **options):
     subject = f"{trial.format_command('check', query)} with {options}"
     compare_result(trial, kind, subject, result, query, stops_early=not options["all_violations"])
     compare_counterexamples(trial, kind, subject, model, result, query)
+    compare_run_to_end(trial, kind, subject, model, result, query)
     if trial.warms_caches and result.engine == "native" and "resume" not in options:
         cold, result = result, search(model, query, **options)
         compare_result(
@@ -85,8 +99,17 @@ def _compare_search(trial, kind, model, query, **options):
 def compare_result(trial, kind, subject, result, query, *, stops_early):
     answer = trial.oracle.answer(query)
     trial.expect(f"{kind}: verdict", subject, result.verdict, answer.verdict)
+    if answer.doubts or answer.verdict == "holds":
+        trial.observed[f"{kind}: {answer.doubts[0] if answer.doubts else 'no doubt'}"] += 1
+        trial.expect(f"{kind}: doubts", subject, list_doubts(result), answer.doubts)
+        blamed = sorted(set(list_blamed(result)))
+        trial.expect(f"{kind}: discarded failures", subject, blamed, answer.list_discarded_failures())
+        trial.expect(f"{kind}: has a remedy", subject, bool(result.remedy), bool(answer.doubts))
+    cause = result.stop_reason and result.stop_reason.cause.name
+    trial.expect(f"{kind}: reported doubt", subject, [cause] if cause in DOUBTS else [], answer.doubts[:1])
+    trial.expect(f"{kind}: truth", subject, bool(result), answer.verdict == "holds")
     trial.expect(f"{kind}: scope", subject, result.scope, vars(answer.graph.scope))
-    verdicts = {name: prop.verdict for name, prop in result.properties.items()}
+    verdicts = {name: prop.verdict for name, prop in list_declared(result, answer).items()}
     if stops_early and answer.list_with_verdict("violated"):
         decided = {name: verdict for name, verdict in verdicts.items() if verdict != "incomplete"}
         trial.expect(
@@ -103,21 +126,30 @@ def compare_result(trial, kind, subject, result, query, *, stops_early):
     trial.expect(
         f"{kind}: statuses", subject, {name: result.properties[name].status for name in expected}, expected
     )
-    if result.is_exhaustive:
-        trial.expect(
-            f"{kind}: warnings on assertions", subject, list_warned(result), answer.list_discarded_failures()
-        )
     if answer.verdict == "holds":
         compare_caveats(trial, kind, subject, result, query)
     # The checker counts a state again if the step to it violates an assertion or a step property.
-    if {"asserted", "step"}.isdisjoint(answer.list_with_verdict("violated")) and result.is_exhaustive:
+    has_failed_step = set(answer.list_names(*STEP_KINDS)) & set(answer.list_with_verdict("violated"))
+    if result.is_exhaustive and not has_failed_step:
         states = result.symmetric_states or result.distinct_states
         trial.expect(f"{kind}: states", subject, states, len(answer.graph.states))
 
 
-def list_warned(result):
-    """Return (assertion, transition) for each warning that says to move a guard up."""
-    return re.findall(r"the assertion (\w+) fails in (\w+),.*move the guard up", "\n".join(result.warnings))
+def list_doubts(result):
+    """Return the causes of a result's doubts. A cause may have several, such as one for each vacuous property."""
+    return [name for name, _ in groupby(doubt.cause.name for doubt in result.doubts)]
+
+
+def list_declared(result, answer):
+    """Return a result's properties by name, without the entry for an undeclared end, which must then exist."""
+    implied = {"Deadlock"} if find_undeclared_ends(answer) else set()
+    return {name: prop for name, prop in result.properties.items() if name not in implied}
+
+
+def list_blamed(result):
+    """Return (assertion, transition) for each doubt about an assertion that fails in a disabled step."""
+    doubts = [doubt for doubt in result.doubts if doubt.cause.name == "DISCARDED_ASSERTION"]
+    return [(doubt.properties[0], name) for doubt in doubts for name in re.findall(r"\bt\d\b", str(doubt))]
 
 
 def compare_caveats(trial, kind, subject, result, query):

@@ -4,7 +4,14 @@ from functools import cached_property
 from itertools import permutations
 from typing import NamedTuple
 
-from tests.checker.drawn.plain_dsl import Declaration, list_fields, rename_nodes, run_step, run_without_bounds
+from tests.checker.drawn.plain_dsl import (
+    Declaration,
+    depends_on_sharing,
+    list_fields,
+    rename_nodes,
+    run_step,
+    run_without_bounds,
+)
 from tests.checker.drawn.specification import Specification
 
 MAX_STATES = 100
@@ -35,7 +42,7 @@ def find_reachable(start, list_neighbors):
 
 def _identify(state):
     counters = frozenset((str(node), value) for node, value in state.x.items())
-    return counters, state.g, str(state.owner), frozenset((str(m.to), m.v) for m in state.net)
+    return counters, state.g, str(state.owner), state.error, frozenset((str(m.to), m.v) for m in state.net)
 
 
 class StateGraph:
@@ -48,6 +55,7 @@ class StateGraph:
         self.cut = set()  # a constraint is false
         self.failed_at_bound = set()  # assertions that fail in a step that exists without its bounds
         self.discarded = set()  # (assertion, transition) for the other failures in disabled steps
+        self.depends_on_sharing = False  # a step has other successors in Python
         self.initial = [self._add(state) for state in model.list_initial_states(scope)]
         for number, state in enumerate(self.states):
             if not all(constraint.function(state) for constraint in model.select("constraint")):
@@ -75,6 +83,7 @@ class StateGraph:
                     elif not (transition.fault or transition.intervention):
                         self.bounded.add(number)
                 self._note_failures_of_disabled_steps(state, transition, arguments)
+                self.depends_on_sharing |= depends_on_sharing(transition.function, state, arguments)
 
     def _note_failures_of_disabled_steps(self, state, transition, arguments):
         for failed, is_enabled, is_beyond_bound in run_without_bounds(transition.function, state, arguments):
@@ -105,6 +114,32 @@ class StateGraph:
     def varying_fields(self):
         first, *others = map(list_fields, self.states)
         return {name for fields in others for name, value in fields.items() if value != first[name]}
+
+    @cached_property
+    def unfired(self):
+        """The names of the transitions that take no step."""
+        fired = {edge.transition.name for edges in self.edges for edge in edges}
+        return [each.name for each in self._model.select("transition") if each.name not in fired]
+
+    def is_inevitable(self, states):
+        """Return whether every run reaches one of ``states``, even a run that stops where only faults are enabled."""
+        doomed = set(states)
+        while new := {
+            number
+            for number in self.everything - doomed
+            if all(edge.target in doomed for edge in self.edges[number])
+            and any(not edge.transition.fault for edge in self.edges[number])
+        }:
+            doomed |= new
+        return doomed.issuperset(self.initial)
+
+    def measure_distance(self, states):
+        """Return the number of steps of a shortest run to one of ``states``, of which there must be some."""
+        reached, steps = set(self.initial), 0
+        while reached.isdisjoint(states):
+            reached |= {edge.target for number in reached for edge in self.edges[number]}
+            steps += 1
+        return steps
 
     @cached_property
     def specification(self):

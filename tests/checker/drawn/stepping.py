@@ -16,14 +16,14 @@ def compare_stepping(trial, tests, traces):
     scope, subject = model.scope(**answer.options), trial.format_command("explore", query)
     safety = answer.list_names(*SAFETY_KINDS)
     # A state remembers a failed step, so only a stepper without properties of steps has the oracle's states.
-    stepper = Stepper(model, scope, answer.list_names(*STATE_KINDS), query.variants)
-    expected = Counter({name: len(answer.find_violating(name)) for name in answer.list_names(*STATE_KINDS)})
-    trial.expect("stepper: violating states", subject, _count_violating_states(stepper), +expected)
-    names = set(answer.list_names(*STEP_KINDS))
-    violated = set(_count_violating_states(Stepper(model, scope, names, query.variants)))
-    trial.expect(
-        "stepper: violated by steps", subject, violated, names & {*answer.list_with_verdict("violated")}
-    )
+    if names := answer.list_names(*STATE_KINDS):
+        counts = _count_violating_states(Stepper(model, scope, names, query.variants))
+        expected = Counter({name: len(answer.find_violating(name)) for name in names})
+        trial.expect("stepper: violating states", subject, counts, +expected)
+    if names := answer.list_names(*STEP_KINDS):
+        counts = _count_violating_states(Stepper(model, scope, names, query.variants))
+        expected = {*names} & {*answer.list_with_verdict("violated")}
+        trial.expect("stepper: violated by steps", subject, set(counts), expected)
 
     def add_schedule(kind, initial, steps, assertion, *, passes):
         """The query selects nothing, so the assertion must enable a property that is opt-in or has needs."""
@@ -43,9 +43,27 @@ def compare_stepping(trial, tests, traces):
             if "Deadlock" in holding and trial.random.random() < 0.5
             else trial.random.choice(holding)
         )
-        schedule = _draw_schedule(trial.random, stepper)
-        add_schedule("along a random run: keeps", *schedule, f"keeps({name!r})", passes=True)
+        schedule = _draw_schedule(trial.random, Stepper(model, scope, [name], query.variants))
+        if (passes := _predict_keeps(trial, name, has_steps=bool(schedule[1]))) is not None:
+            add_schedule("along a random run: keeps", *schedule, f"keeps({name!r})", passes=passes)
         add_schedule("along a random run: violates", *schedule, f"violates({name!r})", passes=False)
+
+
+def _predict_keeps(trial, name, *, has_steps):
+    """Return whether ``keeps`` passes for a safety property that holds; ``None`` if that depends on the steps.
+
+    A search decides if the steps do not test the property.
+    """
+    answer, prop = trial.oracle.answer(trial.select(name)), trial.oracle.properties[name]
+    if answer.verdict == "holds":
+        return True
+    is_assertion = prop.kind == "assertion"
+    is_untestable = (
+        answer.is_never_triggered(name) if is_assertion else not prop.list_arguments(answer.graph.scope)
+    )
+    if is_untestable or not has_steps:
+        return False
+    return None if is_assertion or answer.graph.depends_on_sharing else True
 
 
 def _count_violating_states(stepper):

@@ -34,6 +34,15 @@ class Trial:
         self.answer = self.oracle.answer(self.case.query)
         self.all_properties = self.select(*self.oracle.selectable)
         self.full_answer = self.oracle.answer(self.all_properties)
+        # A violated or vacuous property would hide the other doubts.
+        self.exercised = self.select(
+            *(
+                name
+                for name in self.oracle.selectable
+                if self.full_answer.verdicts.get(name) in ("holds", "reached")
+                and not self.full_answer.is_vacuous(name)
+            )
+        )
         self.compared = Counter()  # the number of comparisons, by kind
         self.observed = Counter()  # what occurred, such as a verdict, without being right or wrong
         self.disagreements = []
