@@ -16,7 +16,7 @@ from importlib import import_module
 import pytest
 
 import zabcheck as api
-from tests.cli.conftest import COUNTER, ROOT
+from tests.cli.conftest import COUNTER, PROPERTIES, ROOT
 from zabcheck.checker import native_available
 from zabcheck.checker.diagnostics import StopCause
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, request_stop
@@ -110,7 +110,7 @@ def test_check_stops_if_even_its_partial_result_hangs(model_file, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "simulate"])
-def test_one_limit_wraps_the_search(zabcheck, counter, monkeypatch, command):
+def test_one_limit_wraps_the_search(zabcheck, model_file, monkeypatch, command):
     callers = []
 
     def record_callers(*arguments):
@@ -118,7 +118,7 @@ def test_one_limit_wraps_the_search(zabcheck, counter, monkeypatch, command):
         return run_search(*arguments)
 
     monkeypatch.setattr("zabcheck.checker.run.run_search", record_callers)
-    zabcheck(command, counter)
+    zabcheck(command, model_file(COUNTER + PROPERTIES))
     assert callers.count("run_within_limits") == 1
 
 

@@ -303,7 +303,9 @@ def test_checkpoints_survive_moved_modules(tmp_path):
     path = unpack("zab", tmp_path, DATA / RELEASE_0_7 / "checkpoints")
     command = [sys.executable, "-m", "zabcheck", "check", "zab", "--store", "exact", "--json", "-"]
     environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
-    result = json.loads(subprocess.check_output([*command, "--resume", path], env=environment))
+    process = subprocess.run([*command, "--resume", path], env=environment, capture_output=True, check=False)
+    result = json.loads(process.stdout)
+    assert (process.returncode, result["vacuous"]) == (3, VACUOUS["zab"])
     assert result["notes"][0].startswith("resumed")
     assert result["distinct_states"] == 677
 
