@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     Changes = dict[str, int]
 
 ROUND_VALUES = tuple(10**exponent for exponent in range(1, 7))
+# Up to this value, further trials find the least one that matches.
+MAX_EXACT_VALUE = 100
 # The least value that stands for an unlimited budget.
 MIN_AMPLE_VALUE = 1000
 # A larger budget may let inferred steps go on for long, so a trial gets only this much more than the rejection took.
@@ -159,14 +161,22 @@ class _Trials:
         return self._changes, self._best
 
     def _shrink(self, name: str) -> None:
-        """Restore an option's default, or else lower it to a round value, if as much of the trace still matches."""
+        """Restore an option's default, or else lower it, if as much of the trace still matches."""
         default, level = getattr(self._base.query.scope, name), self._best.safe_level
         others = {other: value for other, value in self._changes.items() if other != name}
         if others and self._adopt(others, level):
             return
+        too_low = default
         for value in sorted({default + 1, *ROUND_VALUES}):
-            if default < value < self._changes[name] and self._adopt(self._changes | {name: value}, level):
-                return
+            if default < value < self._changes[name] and not self._adopt(
+                self._changes | {name: value}, level
+            ):
+                too_low = value
+        # Users copy the value, and a service that gives up once its budget is spent matches only with the least one.
+        while too_low + 1 < self._changes[name] <= MAX_EXACT_VALUE:
+            middle = (too_low + self._changes[name]) // 2
+            if not self._adopt(self._changes | {name: middle}, self._best.safe_level):
+                too_low = middle
 
     def _is_size(self, name: str) -> bool:
         """Return whether the option adds steps or initial data, so that a large value would be too costly."""
