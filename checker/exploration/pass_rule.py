@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.diagnostics import StopCause, StopReason
-from zabcheck.checker.dsl.declarations import PropertyKind
+from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.model import DEADLOCK
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.evaluation.assertion_log import explain_discarded
@@ -47,14 +47,15 @@ def require_evidence(query: Query, result: CheckResult, run: Callable[[Query], C
     ``run`` repeats the search or the walks for another query. Finished walks keep `CheckResult.has_finished_walks`
     only if they leave no doubt.
     """
+    doubts = list(_list_flaws(query, result))
+    result = _mark_doubted(result, doubts)
     if not (result.verdict == "holds" or result.has_finished_walks):
         return append_remarks(
             result, *(Remark(RemarkKind.WARNING, text) for text in _list_warnings(query, result))
         )
-    doubts = list(_list_flaws(query, result))
     if not query.is_part:
         result = replace(result, vacuous=_list_important_vacuous(query, result))
-        doubts += (*_explain_vacuous(query.model, result), *_explain_untested(query.model, result))
+        doubts += (*_explain_vacuous(query.model, result), *_explain_untested(query, result))
     if _may_have_undeclared_end(query, result):
         ends = run(_build_end_query(query, is_simulation=result.walks is not None))
         result = replace(result, seconds=result.seconds + ends.seconds)
@@ -92,6 +93,14 @@ def _list_flaws(query: Query, result: CheckResult) -> Iterator[StopReason]:
         detail = f"a shared object may change the verdict ({shared.where}: {shared.problem})"
         yield StopReason(StopCause.SHARED_OBJECT, detail=detail, remedy=shared.remedy)
     yield from explain_discarded(result.discarded_failures)
+
+
+def _mark_doubted(result: CheckResult, flaws: list[StopReason]) -> CheckResult:
+    """Mark the properties that the flaws concern. One that names no property concerns all."""
+    properties = copy.copy(result.properties)
+    for name in {name for flaw in flaws for name in flaw.properties or properties} & properties.keys():
+        properties[name] = replace(properties[name], is_doubted=True)
+    return replace(result, properties=properties)
 
 
 def _list_warnings(query: Query, result: CheckResult) -> Iterator[str]:
@@ -148,7 +157,7 @@ def _merge_unmet_bounds(outcomes: list[PropertyResult]) -> dict[str, int | str]:
     return merged
 
 
-def _explain_untested(model: Model[Any], result: CheckResult) -> Iterator[StopReason]:
+def _explain_untested(query: Query, result: CheckResult) -> Iterator[StopReason]:
     """Yield the doubts about properties that were left undecided, and about a check that tested nothing at all."""
     for name in result.undecided:
         outcome = result.properties[name]
@@ -160,7 +169,7 @@ def _explain_untested(model: Model[Any], result: CheckResult) -> Iterator[StopRe
         detail = f"{result.labels[name]} is undecided ({outcome.note})"
         yield StopReason(StopCause.VACUOUS, properties=(name,), detail=detail, remedy=remedy)
     if not (result.vacuous or any(map(_is_evidence, result.properties.values()))):
-        yield _explain_no_evidence(model, result)
+        yield _explain_no_evidence(query, result)
     elif (result.is_exhaustive or result.walks) and not any(
         each.fired for each in result.transitions.values()
     ):
@@ -173,13 +182,14 @@ def _is_evidence(outcome: PropertyResult) -> bool:
     return outcome.status == "exercised" and not outcome.allows_any_end
 
 
-def _explain_no_evidence(model: Model[Any], result: CheckResult) -> StopReason:
+def _explain_no_evidence(query: Query, result: CheckResult) -> StopReason:
     """Return `NO_PROPERTY`, or why a property that the model does declare was not tested."""
-    for name, prop in model.properties.items():
+    for name, prop in query.model.properties.items():
         label, outcome = result.labels[name], result.properties.get(name)
         if outcome is None or outcome.status == "unchecked":
             why = f"{label}: {'not selected' if outcome is None else outcome.note}"
-            remedy = f"select it with --property {label}"
+            is_disabled = prop.kind in LIVENESS_KINDS and not query.options.liveness
+            remedy = "omit --no-liveness" if is_disabled else f"select it with --property {label}"
         elif outcome.vacuous:
             why, remedy = f"{label} is vacuous because {outcome.vacuity.reason}", outcome.vacuity.remedy
         elif prop.kind is PropertyKind.GOAL:

@@ -66,8 +66,9 @@ def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command
     traces = [candidate for candidate in (result.counterexample, *result.other_violations) if candidate]
     trace = next((candidate for candidate in traces if candidate.property == name), None)
     unreached: Status = "failed" if result.verdict == "violated" and not traces else "skipped"
-    is_doubted = any(name in doubt.properties for doubt in result.doubts)
-    status = "skipped" if is_doubted else _STATUSES.get(outcome.verdict, unreached)
+    status = _STATUSES.get(outcome.verdict, unreached)
+    if status == "passed" and (outcome.is_doubted or name in result.vacuous):
+        status = "skipped"
     message = outcome.note or ("" if status == "passed" else outcome.sentence)
     summary, details, locations = "", "", parse_location(outcome.where)
     if outcome.verdict == "incomplete" and not outcome.note:

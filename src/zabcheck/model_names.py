@@ -51,7 +51,9 @@ def _describe_definition(file: Path) -> str:
         with warnings.catch_warnings(action="ignore"):  # such as those of an invalid escape sequence
             if any(map(_is_client_function, ast.walk(ast.parse(file.read_bytes())))):
                 return "defines a kazoo function"
-            return "defines a model" if _reaches_model(file) else ""
+            if _reaches_model(file):
+                return "defines a model"
+            return "may import a model" if _imports_model_from_elsewhere(file.read_bytes()) else ""
     # The user may be in the middle of editing a model, and would take the built-in one's pass for theirs.
     except OSError as error:
         return f"may define a model (cannot read '{error.filename}': {error.strerror})"
@@ -90,8 +92,17 @@ def _uses_model(source: bytes) -> bool:
     ]
     if any(name.startswith("zabcheck.model") or name.endswith(".Model") for name in imported):
         return True
-    words = (getattr(node, "attr", getattr(node, "id", "")) for node in ast.walk(ast.parse(source)))
-    return "zabcheck.checker" in imported and "Model" in words
+    nodes = list(ast.walk(ast.parse(source)))
+    attributes = {node.attr for node in nodes if isinstance(node, ast.Attribute)}
+    names = {node.id for node in nodes if isinstance(node, ast.Name)}
+    is_qualified = bool(imported) and not attributes.isdisjoint(("Model", "shipped"))
+    return is_qualified or ("zabcheck.checker" in imported and "Model" in names)
+
+
+def _imports_model_from_elsewhere(source: bytes) -> bool:
+    """Return whether ``source`` imports a ``model`` and uses ``sys.path``, so that the import cannot be followed."""
+    imported = (name for _, names in parse_imports(source) for name in names)
+    return b"sys.path" in source and any(name.endswith(".model") for name in imported)
 
 
 def _list_imported_files(file: Path, source: bytes, roots: list[Path]) -> Iterator[Path]:

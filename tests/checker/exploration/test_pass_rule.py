@@ -217,6 +217,19 @@ def test_all_doubts_are_listed_at_once():
     assert not result.properties["NoFailure"]
 
 
+def test_a_property_that_is_in_doubt_is_false():
+    result = check(build(cycles, asserts_early, in_range))
+    assert (bool(result.properties["IsLow"]), bool(result.properties["InRange"])) == (False, True)
+    assert not check(build(cycles, shares, in_range)).properties["InRange"]
+
+
+def test_disabled_liveness_is_settled_by_enabling_it():
+    model = build(cycles)
+    model.eventually(name="Returns")(lambda s: s.n == 0)
+    assert check(model, options=Options(liveness=False)).remedy == "omit --no-liveness"
+    assert check(model)
+
+
 def test_a_limit_is_the_reason_for_an_unfinished_search():
     result = check(build(stops), options=Options(limits=Limits(depth=2)))
     assert (result.stop_reason.cause, result.doubts) == (StopCause.DEPTH_LIMIT, ())
