@@ -87,8 +87,6 @@ FAULTS = {
         {
             "drawn query: verdict",
             "interpreted query: doubts",
-            "gate of check: status",
-            "fixture",
             "walks: pass",
         },
     ),

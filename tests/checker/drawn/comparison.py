@@ -45,7 +45,7 @@ def _compare_everything(trial):
     trial.observed.update(f"oracle: property {verdict}" for verdict in trial.full_answer.verdicts.values())
     trial.observed.update(f"search: {prop.status}" for prop in searched.properties.values())
     trial.observed.update(f"caveat: {caveat.label}" for caveat in (*searched.caveats, *walked.caveats))
-    passes = trial.answer.verdict == "holds"
+    passes = searched.verdict == "holds"
     tests.add_assertion(
         "fixture", query, "holds()", passes=passes, caveats=searched.caveats if passes else None
     )

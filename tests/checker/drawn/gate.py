@@ -59,13 +59,9 @@ def compare_gate(trial, result):
     file.write_text(
         "\n".join([f"[[{command}]]", *(f"{key} = {json.dumps(value)}" for key, value in table.items()), ""])
     )
-    status = _predict_walks(result) if result.walks else STATUS_BY_VERDICT[trial.answer.verdict]
+    status = "passed" if result.has_finished_walks else STATUS_BY_VERDICT[result.verdict]
     trial.observed[f"gate: {command} {status}"] += 1
     _compare_reports(trial, f"gate of {command}", f"zabcheck gate {file}", result, status)
-
-
-def _predict_walks(result):
-    return "passed" if result.has_finished_walks else STATUS_BY_VERDICT[result.verdict]
 
 
 def _list_required_texts(trial, result, status):

@@ -104,7 +104,7 @@ class Answer:
         self.properties, self.guarantees, self.selected = properties, guarantees, selected
         self.options, self.graph = options, graph
         self._stalls = [prop for prop in properties.values() if prop.exempts]
-        self._exempt = set().union(*map(self._find_satisfying, self._stalls))
+        self._exempt = set().union(*map(self.find_satisfying, self._stalls))
 
     @cached_property
     def verdicts(self):
@@ -156,14 +156,14 @@ class Answer:
         """Return the states that violate an invariant, or the deadlocks."""
         prop, graph = self.properties[name], self.graph
         if prop.kind == "final":
-            return self.ends - self._find_satisfying(prop)
+            return self.ends - self.find_satisfying(prop)
         satisfying = [graph.find_states(prop.function, each) for each in prop.list_arguments(graph.scope)]
         return graph.everything - graph.everything.intersection(*satisfying)
 
     def is_ever_true(self, name):
         """Return whether a reachable state satisfies a goal, or the goal of a liveness property."""
         prop = self.properties[name]
-        return bool(self._find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self._exempt))
+        return bool(self.find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self._exempt))
 
     def is_never_triggered(self, name):
         """Return whether no run reaches the property's coverage goal or condition, or evaluates the assertion."""
@@ -200,7 +200,7 @@ class Answer:
                 )
         return reads.isdisjoint(self.graph.varying_fields)
 
-    def _find_satisfying(self, prop):
+    def find_satisfying(self, prop):
         """Return the states in which the predicate is true for some argument."""
         graph = self.graph
         return set().union(

@@ -12,7 +12,7 @@ def list_doubts(answer):
     is_vacuous = any(_is_untested(answer, name) for name in list_important(answer))
     has_evidence = any(answer.graph.edges) and any(_is_evidence(answer, name) for name in answer.verdicts)
     applies = {
-        "SHARED_OBJECT": answer.graph.depends_on_sharing,
+        "SHARED_OBJECT": answer.graph.sharing,
         "DISCARDED_ASSERTION": answer.list_discarded_failures(),
         "VACUOUS": is_vacuous,
         "NOTHING_CHECKED": not (has_evidence or is_vacuous),  # a vacuous property already says why
@@ -29,9 +29,7 @@ def list_important(answer):
 
 def find_undeclared_ends(answer):
     """Return the states without a successor that nothing excuses, if the model does not say where it may end."""
-    kinds = {answer.properties[name].kind for name in answer.selected}
-    asks_only_for_witnesses = kinds == {"goal"}
-    if "Deadlock" in answer.properties or asks_only_for_witnesses:
+    if "Deadlock" in answer.properties or _asks_only_for_witnesses(answer):
         return set()
     return answer.ends
 
@@ -42,6 +40,24 @@ def accepts_every_end(answer, name):
     return (
         prop.kind == "final" and answer.reads_only_constants(prop) and prop.function(answer.graph.states[0])
     )
+
+
+def may_stop_before_sharing(answer):
+    """Return whether a search for goals may stop at their witnesses, and pass, before it meets a shared object."""
+    if answer.doubts != ["SHARED_OBJECT"] or not _asks_only_for_witnesses(answer):
+        return False
+    graph = answer.graph
+    goals = [answer.find_satisfying(answer.properties[name]) for name in answer.selected]
+    is_reached_in_python = all(goal & graph.find_reachable_without_sharing() for goal in goals)
+    # A breadth-first search may stop while it expands the level before its last witness.
+    last_expanded = max(map(graph.measure_distance, goals)) - 1
+    return (
+        is_reached_in_python and graph.measure_distance({step[0] for step in graph.sharing}) >= last_expanded
+    )
+
+
+def _asks_only_for_witnesses(answer):
+    return {answer.properties[name].kind for name in answer.selected} == {"goal"}
 
 
 def _is_untested(answer, name):

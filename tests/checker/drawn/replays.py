@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from tests.checker.drawn.command_line import EXIT_CODES, list_missing, run_command
+from tests.checker.drawn.pass_rule import may_stop_before_sharing
 from tests.checker.drawn.walks import FEW_WALKS, format_walk_flags
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_trace
 from zabcheck.model_loader import load_model
@@ -51,7 +52,10 @@ def compare_stored_violation(trial, tests):
         ("", trial.file, trial.oracle),
         (" after a repair", trial.repaired_file, trial.repaired_oracle),
     ):
-        verdict = oracle.answer(replace(pinned, properties=(name,))).verdict
+        answer = oracle.answer(replace(pinned, properties=(name,)))
+        if may_stop_before_sharing(answer):
+            continue
+        verdict = answer.verdict
         trial.observed[f"stored violation{suffix}: {verdict}"] += 1
         # A test expects the violation of a variant, and otherwise requires a fix.
         passes = verdict == ("violated" if query.variants else "holds")

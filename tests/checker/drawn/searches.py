@@ -7,7 +7,7 @@ from pathlib import Path
 import zabcheck
 from tests.checker.drawn.counterexamples import compare_counterexamples, compare_run_to_end
 from tests.checker.drawn.oracle import LIVENESS_KINDS, SAFETY_KINDS, STEP_KINDS
-from tests.checker.drawn.pass_rule import DOUBTS, find_undeclared_ends
+from tests.checker.drawn.pass_rule import DOUBTS, find_undeclared_ends, may_stop_before_sharing
 from zabcheck.checker import Limits, Options, UsageError
 from zabcheck.model_loader import load_model
 
@@ -98,6 +98,9 @@ def _compare_search(trial, kind, model, query, **options):
 
 def compare_result(trial, kind, subject, result, query, *, stops_early):
     answer = trial.oracle.answer(query)
+    if result.verdict == "holds" and may_stop_before_sharing(answer):
+        trial.observed["a search for goals stops before a shared object"] += 1
+        return
     trial.expect(f"{kind}: verdict", subject, result.verdict, answer.verdict)
     if answer.doubts or answer.verdict == "holds":
         trial.observed[f"{kind}: {answer.doubts[0] if answer.doubts else 'no doubt'}"] += 1

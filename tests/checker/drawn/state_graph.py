@@ -55,7 +55,9 @@ class StateGraph:
         self.cut = set()  # a constraint is false
         self.failed_at_bound = set()  # assertions that fail in a step that exists without its bounds
         self.discarded = set()  # (assertion, transition) for the other failures in disabled steps
-        self.depends_on_sharing = False  # a step has other successors in Python
+        self.sharing = (
+            set()
+        )  # (state, transition, arguments) for each step that has other successors in Python
         self.initial = [self._add(state) for state in model.list_initial_states(scope)]
         for number, state in enumerate(self.states):
             if not all(constraint.function(state) for constraint in model.select("constraint")):
@@ -83,7 +85,8 @@ class StateGraph:
                     elif not (transition.fault or transition.intervention):
                         self.bounded.add(number)
                 self._note_failures_of_disabled_steps(state, transition, arguments)
-                self.depends_on_sharing |= depends_on_sharing(transition.function, state, arguments)
+                if depends_on_sharing(transition.function, state, arguments):
+                    self.sharing.add((number, transition.name, arguments))
 
     def _note_failures_of_disabled_steps(self, state, transition, arguments):
         for failed, is_enabled, is_beyond_bound in run_without_bounds(transition.function, state, arguments):
@@ -132,6 +135,15 @@ class StateGraph:
         }:
             doomed |= new
         return doomed.issuperset(self.initial)
+
+    def find_reachable_without_sharing(self):
+        """Return the states with a run whose steps all have the same effect in Python."""
+
+        def list_targets(number):
+            edges = self.edges[number]
+            return (e.target for e in edges if (number, e.transition.name, e.arguments) not in self.sharing)
+
+        return find_reachable(self.initial, list_targets)
 
     def measure_distance(self, states):
         """Return the number of steps of a shortest run to one of ``states``, of which there must be some."""

@@ -63,7 +63,7 @@ def _predict_keeps(trial, name, *, has_steps):
     )
     if is_untestable or not has_steps:
         return False
-    return None if is_assertion or answer.graph.depends_on_sharing else True
+    return None if is_assertion or answer.graph.sharing else True
 
 
 def _count_violating_states(stepper):

@@ -64,7 +64,7 @@ def _compare_simulation(trial, model, query, walks=FEW_WALKS):
 def _compare_doubts(trial, subject, result, answer):
     """Walks see a part of the graph. They may miss a fault, and may leave a property untested that a search tests."""
     faults = {
-        "SHARED_OBJECT": answer.graph.depends_on_sharing,
+        "SHARED_OBJECT": answer.graph.sharing,
         "DISCARDED_ASSERTION": answer.graph.discarded and "asserted" in answer.verdicts,
         "UNDECLARED_END": find_undeclared_ends(answer),
     }
