@@ -11,8 +11,8 @@ stalls, `abstraction` may prove that no run matches more. `log_validation` runs 
 a rejection, and `log_outcome` builds the `Outcome`.
 
 `pass_rule` repeats the validation wherever the verdict may rest on a guess: with the actions that the trace never logs
-(`undeclared_steps`), with other values of unset options (`default_options`), and with other meanings of keys
-(`ambiguity`, `other_times`).
+(`undeclared_steps`), with other values of unset options (`default_options`, `option_guards`), and with other meanings
+of keys (`ambiguity`, `other_times`).
 
 `model_errors` traces an exception in the model, and `model_version` replays a trace of another version of the model.
 

@@ -1,36 +1,36 @@
 """Keeps an option that the caller has not set from causing a violation.
 
-A model's defaults are chosen to keep a search small, so a correct trace often exceeds them. A guard can use an option
-in any way, and so the test is an experiment: a rejected trace is validated again with other values of the unset
-numbers. The defaults are to blame if a run then matches more of the trace, and they disable one of its steps. An option
-that only changes the effect of a step, or a property, excuses nothing.
+A model's defaults are chosen to keep a search small, so a correct trace often exceeds them. They are to blame if other
+values of the unset options enable the refused step. An option may also act through a domain, the initial state or an
+inferred step, so a rejected trace is validated again with other values, which also yields the ones to suggest. An
+option that only changes the effect of a step, or a property, excuses nothing.
 """
 
 from __future__ import annotations
 
 import time
 from contextlib import suppress
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options, validate_scope
+from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.traces.step_matching.log_mismatch import format_instance
 from zabcheck.traces.step_matching.log_validation import LogValidation, suppress_input_errors
+from zabcheck.traces.step_matching.option_guards import GuardProbe, change_options
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from dataclasses import Field
 
     from zabcheck.checker.dsl.model import Instance
-    from zabcheck.traces.step_matching.binding import OutsideDomainError
-
-    # The options that differ from their defaults.
-    Changes = dict[str, int]
+    from zabcheck.traces.step_matching.binding import BoundEntry, OutsideDomainError
+    from zabcheck.traces.step_matching.option_guards import Changes
 
 ROUND_VALUES = tuple(10**exponent for exponent in range(1, 7))
+# This many of an option's least values are tried in place of a larger default.
+LOWER_VALUES = 8
 # Up to this value, further trials find the least one that matches.
 MAX_EXACT_VALUE = 100
 # The least value that stands for an unlimited budget.
@@ -46,17 +46,20 @@ def blame_defaults(validation: LogValidation) -> str:
         return ""
     try:
         changes, best = _Trials(validation).find_best()
+        if changes and (step := _find_disabled_step(validation, best)):
+            result = "the trace matches" if best.is_matched else "more of the trace matches"
+        else:
+            refused = [validation.mismatch.bound] if validation.mismatch and not validation.violations else []
+            step, changes = _enable_step(validation, refused) or (None, {})
+            result = "that step is enabled"
     except StopSearch as stop:
         validation.stop = stop
         return ""
-    if not (changes and (step := _find_disabled_step(validation, best))):
+    if not step:
         return ""
     flags = " and ".join(map(format_flag, changes))
-    extent = "the trace" if best.is_matched else "more of the trace"
     validation.doubt = f"the trace needs {format_instance(step)}, and does not fit the default of {flags}"
-    validation.remedy = (
-        f"pass the values that apply to the service; {extent} matches with `{format_flags(changes)}`"
-    )
+    validation.remedy = f"pass the values that apply to the service; {result} with `{format_flags(changes)}`"
     return flags
 
 
@@ -69,7 +72,7 @@ def name_limiting_options(validation: LogValidation, error: OutsideDomainError) 
         )
 
     flags = []
-    for option in _list_unset(validation):
+    for option in _list_unset_numbers(validation):
         larger = _create_trial(validation, {option.name: getattr(validation.query.scope, option.name) + 1})
         if larger and count_values(larger) > count_values(validation):
             flags.append(format_flag(option.name))
@@ -80,18 +83,39 @@ def name_limiting_options(validation: LogValidation, error: OutsideDomainError) 
 
 def _list_unset(validation: LogValidation) -> list[Field[Any]]:
     query = validation.query
-    options = (option for option in list_options(query.model.scope) if option.name not in query.given)
-    return [option for option in options if type(getattr(query.scope, option.name)) is int]
+    return [option for option in list_options(query.model.scope) if option.name not in query.given]
+
+
+def _list_unset_numbers(validation: LogValidation) -> list[Field[Any]]:
+    return [option for option in _list_unset(validation) if not option.metadata["choices"]]
 
 
 def _create_trial(base: LogValidation, changes: Changes) -> LogValidation | None:
     """Return a validation with other options that has not run, or ``None`` if the model refuses them."""
-    with suppress(Exception):  # the scope class is the user's code, and may raise anything
-        scope = replace(base.query.scope, **changes)
-        validate_scope(scope)
-        query = replace(base.query, scope=scope)
+    with suppress(Exception):
+        query = change_options(base.query, changes)
         return LogValidation(query, base.log, base.options, base.poll, base.interpretation)
     return None
+
+
+def _enable_step(validation: LogValidation, entries: Sequence[BoundEntry]) -> tuple[Instance, Changes] | None:
+    """Return a step of one of the next ``entries`` that only unset options disable, and values that enable it."""
+
+    def find() -> tuple[Instance, Changes] | None:
+        with suppress_input_errors():
+            ids, matcher = validation.matching_run[-1].ids, validation.matcher
+            probe = GuardProbe(validation, options)
+            refused = (bound for bound in entries if not any(matcher.iter_candidates(ids, bound)))
+            for instance in (instance for bound in refused for instance in bound.candidates):
+                if changes := probe.find_enabling_values(instance):
+                    return instance, changes
+        return None
+
+    if not (entries and (options := _list_unset(validation))):
+        return None
+    found = run_within_limits(find, lambda _: None, max_seconds=EXTRA_SECONDS)
+    validation.poll(object())
+    return found
 
 
 def _is_forced(validation: LogValidation) -> bool:
@@ -140,7 +164,7 @@ class _Trials:
     def __init__(self, base: LogValidation) -> None:
         self._base = self._best = base
         self._changes: Changes = {}
-        self._options = _list_unset(base)
+        self._options = _list_unset_numbers(base)
         self._max_stalled = EXTRA_STATES + 2 * (base.states - base.safe_level)
         self._max_seconds = (
             EXTRA_SECONDS + SECONDS_PER_ENTRY * len(base.log.entries) + 2 * (time.monotonic() - base.started)
@@ -152,9 +176,8 @@ class _Trials:
     def find_best(self) -> tuple[Changes, LogValidation]:
         """Return the changes and their validation. Raise `StopSearch` at one of the caller's limits."""
         while not self._best.is_matched:
-            if not any(
-                self._adopt(self._changes | move, self._best.safe_level + 1) for move in self._iter_moves()
-            ):
+            level = self._best.safe_level + 1
+            if not any(self._adopt(self._changes | move, level) for move in self._iter_moves()):
                 break
         for name in list(self._changes):
             self._shrink(name)
@@ -164,7 +187,7 @@ class _Trials:
         """Restore an option's default, or else lower it, if as much of the trace still matches."""
         default, level = getattr(self._base.query.scope, name), self._best.safe_level
         others = {other: value for other, value in self._changes.items() if other != name}
-        if others and self._adopt(others, level):
+        if (others and self._adopt(others, level)) or isinstance(default, str):
             return
         too_low = default
         for value in sorted({default + 1, *ROUND_VALUES}):
@@ -199,13 +222,23 @@ class _Trials:
         yield from ({name: value} for name, value in ample.items())
         if len(ample) > 1:
             yield ample
-        for option in self._options:
-            name, value = option.name, values[option.name]
+        for name in (name for name in values if name in self._sizes):
+            value = values[name]
+            yield from ({name: n} for n in dict.fromkeys((value + 1, value + 2, 2 * value + 1)))
+        order = self._best.order
+        ready = [
+            order.tracks[t][node.cut[t]]
+            for node in self._best.matching_run[-1:]
+            for t in order.list_ready(node.cut)
+        ]
+        if found := _enable_step(self._best, ready):
+            yield found[1]
+        for option in _list_unset(self._base):
+            name, default = option.name, getattr(self._base.query.scope, option.name)
+            # A guard may also demand at least the value, or a majority of it.
             lowest = max(option.metadata["minimum"], 1)
-            if name in self._sizes:
-                yield from ({name: n} for n in dict.fromkeys((value + 1, value + 2, 2 * value + 1)))
-            if value > lowest and name not in self._changes:  # a guard may also demand at least the value
-                yield {name: value - 1 if name in self._sizes else lowest}
+            others = option.metadata["choices"] or reversed(range(lowest, default)[:LOWER_VALUES])
+            yield from ({name: value} for value in others if value != default and name not in self._changes)
 
     def _choose_ample(self, option: Field[Any], value: int) -> int:
         """Return a value that is unlikely to limit the trace. It is no larger, as a model may enumerate up to it."""
@@ -215,17 +248,20 @@ class _Trials:
 
     def _adopt(self, changes: Changes, level: int) -> bool:
         """Validate with ``changes``. If at least ``level`` entries match, keep them and return true."""
+        is_shrinking = level <= self._best.safe_level
 
         def run() -> LogValidation | None:
             with suppress_input_errors():
                 if trial := _create_trial(self._base, changes):
                     trial.run_briefly(self._max_stalled, self._max_seconds)
-                return trial
+                    # A change that only alters the effect of a step would hide a fault.
+                    if trial.safe_level >= level and (is_shrinking or _find_disabled_step(self._best, trial)):
+                        return trial
             return None
 
         trial = run_within_limits(run, lambda _: None, max_seconds=self._max_seconds)
         self._base.poll(object())  # a trial that the caller's limit has ended is no evidence
-        if trial is None or trial.safe_level < level:
+        if trial is None:
             return False
         self._changes, self._best = changes, trial
         return True

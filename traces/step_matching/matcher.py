@@ -17,8 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from zabcheck.checker.dsl.model import Instance
-    from zabcheck.checker.evaluation.evaluator import Evaluator
+    from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.evaluation.read_tracking import StateIds
+    from zabcheck.checker.evaluation.state_schema import StateSchema
     from zabcheck.traces.step_matching.binding import BoundEntry
     from zabcheck.traces.step_matching.ordering import Cut
 
@@ -52,6 +53,34 @@ class Refusal(NamedTuple):
     # The lines of the call stack, then the number of reads; greater if the transition got further.
     progress: tuple[tuple[int, ...], int]
     is_bound: bool  # stated with `require_bound`
+
+
+class StepRunner:
+    """Calls transitions without memoization, to see where they stop."""
+
+    def __init__(self, schema: StateSchema) -> None:
+        self._reads: list[int] = []
+        self._accessor = ReadReportingAccessor(schema, self._reads.append)
+        self._proxy = schema.build_proxy(self._accessor)
+
+    def run(self, state: State, instance: Instance) -> list[Refusal | None]:
+        """Return the false guard of each combination of choices, or ``None`` for one that is enabled."""
+        results: list[Refusal | None] = []
+        choices = ChoiceEnumerator()
+        previous = set_step_context(choices)
+        try:
+            for _ in choices.iterate_runs():
+                self._accessor.values = list(state)
+                self._reads.clear()
+                try:
+                    instance.function(self._proxy, *instance.arguments)
+                    results.append(None)
+                except NotEnabled as disabled:
+                    lines = tuple(line for _, line in walk_tb(disabled.__traceback__))
+                    results.append(Refusal((lines, len(self._reads)), isinstance(disabled, BoundReached)))
+        finally:
+            set_step_context(previous)
+        return results
 
 
 class LogMatcher:
@@ -104,22 +133,8 @@ class LogMatcher:
     def list_refusals(self, ids: StateIds, instance: Instance) -> list[Refusal]:
         """Return the false guard of each combination of choices that disables ``instance``."""
         self.memoized.get_effects(instance, ids)  # reports an error in the transition with its location
-        refusals, reads, choices = [], list[int](), ChoiceEnumerator()
-        accessor = ReadReportingAccessor(self.evaluator.schema, reads.append)
-        proxy = self.evaluator.schema.build_proxy(accessor)
-        previous = set_step_context(choices)
-        try:
-            for _ in choices.iterate_runs():
-                accessor.values = list(self.memoized.decode_state(ids))
-                reads.clear()
-                try:
-                    instance.function(proxy, *instance.arguments)
-                except NotEnabled as disabled:
-                    lines = tuple(line for _, line in walk_tb(disabled.__traceback__))
-                    refusals.append(Refusal((lines, len(reads)), isinstance(disabled, BoundReached)))
-        finally:
-            set_step_context(previous)
-        return refusals
+        runs = StepRunner(self.evaluator.schema).run(self.memoized.decode_state(ids), instance)
+        return [refusal for refusal in runs if refusal]
 
     def find_violations(self, node: Node) -> dict[str, str]:
         """Return the properties that a node's state or step violates, each with the reason that it gives, if any."""

@@ -1,7 +1,8 @@
 """Finds the keys that may hold the times of lines without ``time``.
 
 A key qualifies by its name, by the form of its values, or because they ascend in the lines of each writer. That is a
-guess, and so such a key never orders the lines for a verdict: it only shows whether the verdict depends on it.
+guess, and so such a key never orders the lines for a verdict: it only shows whether the verdict depends on it. If its
+values cannot be read, that remains unknown.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from dataclasses import replace
+from decimal import Decimal
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +30,7 @@ _TIME_WORD = re.compile(
     re.IGNORECASE,
 )
 _TIME_TEXT = re.compile(r"\d\d:\d\d:\d\d|\d{4}([-/])\d\d\1\d\d")
+_NUMBER = re.compile(r"[0-9]+(?:\.[0-9]+)?")
 # The seconds from 1970 to 2001.
 MIN_UNIX_TIME = 10**9
 # Threads may write their lines slightly out of order, so one time in this many may descend.
@@ -47,7 +50,7 @@ def iter_time_keys(
     # By key and writer.
     values: dict[str, dict[tuple[str, str], list[Any]]] = defaultdict(lambda: defaultdict(list))
     for bound in lines:
-        for key, value in _list_scalars(bound).items() if bound.entry.time is None else ():
+        for key, value in _list_values(bound).items() if bound.entry.time is None else ():
             if key not in fields:
                 values[key][_get_writer(bound)].append(value)
     sequences = {key: list(by_writer.values()) for key, by_writer in values.items()}
@@ -63,7 +66,7 @@ def supply_times(entries: Sequence[BoundEntry], keys: Sequence[str]) -> None:
     """Give each entry without a time the value of the first of ``keys`` that it has."""
     for bound in entries if keys else ():
         if bound.entry.time is None:
-            values = _list_scalars(bound)
+            values = _list_values(bound)
             bound.entry = replace(bound.entry, time=next((values[k] for k in keys if k in values), None))
 
 
@@ -71,23 +74,30 @@ def _get_writer(bound: BoundEntry) -> tuple[str, str]:
     return bound.entry.file, str(bound.entry.node)
 
 
-def _list_scalars(bound: BoundEntry) -> dict[str, Any]:
-    """Return the numbers and texts of a line that are no arguments or vector clocks, by paths such as ``meta.ts``."""
-    scalars = {}
+def _list_values(bound: BoundEntry) -> dict[str, Any]:
+    """Return the values of a line that are no arguments or vector clocks, by paths such as ``meta.ts``."""
+    values = {}
     pending = [(key, value) for key, value in bound.entry.other_keys.items() if key not in bound.arguments]
     for path, value in pending:
-        if isinstance(value, dict) and path not in (CLOCK_KEY, *AMBIGUOUS_CLOCK_KEYS):
-            pending += ((f"{path}.{key}", item) for key, item in value.items())
-        elif type(value) in (int, float, str):
-            scalars[path] = value
-    return scalars
+        is_clock = path in (CLOCK_KEY, *AMBIGUOUS_CLOCK_KEYS) and isinstance(value, (dict, list))
+        if value is not None and not is_clock:
+            values[path] = value
+            if isinstance(value, dict):
+                pending += ((f"{path}.{key}", item) for key, item in value.items())
+    return values
+
+
+def _estimate_time(value: Any) -> list[Decimal]:
+    """Return a key that probably sorts times: in an unknown format, such as ``"1.5s"``, the numbers that it has."""
+    time = convert_time(value)
+    return list(map(Decimal, _NUMBER.findall(str(value)))) if time is None else [time]
 
 
 def _resembles_time(key: str, sequences: list[list[Any]]) -> bool:
     first = sequences[0][0]
-    if isinstance(first, str) and convert_time(first) is None:
-        return bool(_TIME_TEXT.search(first))
-    if _TIME_NAME.search(key) or _TIME_TEXT.search(str(first)):
+    if _TIME_NAME.search(key):
+        return any(_estimate_time(value) for values in sequences for value in values)
+    if isinstance(first, str) and _TIME_TEXT.search(first):
         return True
     is_unix_time = (convert_time(first) or 0) >= MIN_UNIX_TIME
     return (is_unix_time or bool(_TIME_WORD.search(key))) and _ascends(sequences)
@@ -95,7 +105,8 @@ def _resembles_time(key: str, sequences: list[list[Any]]) -> bool:
 
 def _is_shared_counter(sequences: list[list[Any]]) -> bool:
     """Return whether the numbers ascend, and do not just count the lines of each writer."""
-    if len(sequences) < 2 or max(map(len, sequences)) < 2 or not _ascends(sequences):
+    is_numeric = all(convert_time(value) is not None for values in sequences for value in values)
+    if len(sequences) < 2 or max(map(len, sequences)) < 2 or not (is_numeric and _ascends(sequences)):
         return False
     return not any(
         all(values == list(range(start, start + len(values))) for values in sequences) for start in (0, 1)
@@ -103,22 +114,20 @@ def _is_shared_counter(sequences: list[list[Any]]) -> bool:
 
 
 def _ascends(sequences: list[list[Any]]) -> bool:
-    """Return whether the values are numbers that grow in the lines of each writer, as far as those show."""
-    numbers = [[n for value in values if (n := convert_time(value)) is not None] for values in sequences]
-    if list(map(len, numbers)) != list(map(len, sequences)):
-        return False
-    steps = [later - earlier for values in numbers for earlier, later in pairwise(values)]
-    is_constant = bool(steps) and not any(steps)
-    return not is_constant and sum(step < 0 for step in steps) * LINES_PER_DESCENT <= len(steps)
+    """Return whether the values grow in the lines of each writer, as far as those show."""
+    times = [list(map(_estimate_time, values)) for values in sequences]
+    pairs = [pair for values in times for pair in pairwise(values)]
+    is_constant = bool(pairs) and all(earlier == later for earlier, later in pairs)
+    descents = sum(later < earlier for earlier, later in pairs)
+    return all(map(all, times)) and not is_constant and descents * LINES_PER_DESCENT <= len(pairs)
 
 
 def _repeats_file_order(order: EntryOrder, key: str) -> bool:
     """Return whether the trace is one file that is sorted by this key, even if its format is unknown."""
     if len(order.files) > 1 or order.skew:
         return False
-    values = [_list_scalars(bound).get(key) for bound in order.files[0]]
-    times = [time for value in values if (time := convert_time(value)) is not None]
-    if len(times) == len(values):
-        return times == sorted(times)
-    texts = [value for value in values if isinstance(value, str)]
-    return len(texts) == len(values) and texts == sorted(texts)
+    values = [_list_values(bound).get(key) for bound in order.files[0]]
+    # Numbers with different units, as in "2s" and "900ms", are not comparable.
+    formats = {_NUMBER.sub("0", str(value)) if convert_time(value) is None else "" for value in values}
+    times = list(map(_estimate_time, values))
+    return len(formats) == 1 and times == sorted(times)

@@ -12,6 +12,7 @@ import pytest
 import zabcheck
 from zabcheck import UsageError
 from zabcheck.checker import Model, choose, option, require, require_bound
+from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.cli.main import main
 from zabcheck.testing.recording_fixture import RecordingFixture
@@ -130,7 +131,9 @@ def test_an_undeclared_step_violates_no_property():
         ("isAlarmed", False, True),
         ("guests[1].has_badge", True, False),
         ("has_badge", True, False),
-        ("after", {"inside": [1]}, {"inside": []}),
+        ("state.inside", [1], []),
+        ("after.guests[1].has_badge", True, False),
+        ("log.level", "INFO", 2),
         ("level", 1, 2),
         ("level", "INFO", "7"),
     ],
@@ -141,6 +144,22 @@ def test_only_a_contradicting_field_outside_state_prevents_a_pass(key, right, wr
     outcome = validate_registered([call("enter", 1, **{key: wrong})])
     assert (outcome.verdict, outcome.match.next_at) == ("inconclusive", "logs/0.jsonl:1")
     assert f"'{key}'" in outcome.reason
+
+
+@pytest.mark.parametrize("state", [{}, {"level": 1}])
+@pytest.mark.parametrize(
+    ("path", "wrap"),
+    [
+        ("after.inside", lambda value: {"after": {"inside": value}}),
+        ("context.inside", lambda value: {"context": {"inside": value, "host": "a"}}),
+        ("a.b.inside", lambda value: {"a": {"pid": 7, "b": {"inside": value}}}),
+    ],
+)
+def test_compares_a_field_inside_another_object(path, wrap, state):
+    assert validate_registered([call("enter", 1, state=state, **wrap([1]))]).verdict == "conforms"
+    outcome = validate_registered([call("enter", 1, state=state, **wrap([2]))])
+    assert outcome.verdict == "inconclusive"
+    assert f"'{path}'" in outcome.reason
 
 
 @pytest.mark.parametrize(("inside", "verdict"), [([1], "conforms"), ([], "inconclusive")])
@@ -212,6 +231,27 @@ def test_a_time_under_another_key_may_reorder_the_nodes_of_one_file(times, is_ne
     first, second = visit(1, "ts", *times[:2], node=1), visit(2, "ts", *times[2:], node=2)
     lines = [first[0], *second, first[1]] if is_nested else first + second
     assert validate_registered(lines).verdict == verdict
+
+
+@pytest.mark.parametrize("key", ["ts", "logged_at"])
+@pytest.mark.parametrize(
+    "convert", [lambda n: [7, n], lambda n: {"hi": 7, "lo": n}, "{}ms".format, "3:0{}".format]
+)
+def test_an_unreadable_time_prevents_a_pass_if_it_can_change_the_order(key, convert):
+    def validate_visits(*times, is_one_file):
+        times = list(map(convert, times))
+        first, second = visit(1, key, *times[:2], node=1), visit(2, key, *times[2:], node=2)
+        return validate_registered(*([first + second] if is_one_file else [first, second]))
+
+    assert validate_visits(1, 2, 3, 4, is_one_file=True).verdict == "conforms"
+    for is_one_file in (True, False):
+        outcome = validate_visits(1, 4, 2, 3, is_one_file=is_one_file)
+        assert outcome.verdict == "inconclusive"
+        assert f"'{key}'" in outcome.reason
+
+
+def test_a_word_is_no_time():
+    assert validate_registered(visit(1, "t", "in", "out"), visit(2, "t", "in", "out")).verdict == "conforms"
 
 
 # Default budgets
@@ -298,6 +338,60 @@ def test_names_an_option_that_a_guard_demands_at_least():
     model = build_counter(lambda s: None)
     model.transition(name="commit")(lambda s: require(s.count >= s.scope.other))
     assert read_suggestion(validate([call("add"), call("commit")], model=model)) == {"other": 1}
+
+
+@dataclass(frozen=True)
+class Cluster:
+    voters: int = option(7, "number of voters", minimum=1)
+    batch: int = option(2, "size of a batch")
+    mode: str = option("strict", "admission", choices=("strict", "lax", "open"))
+    is_broken: bool = False
+
+    @property
+    def quorum(self):
+        return self.voters // 2 + 1
+
+
+def validate_commit(guard, count, *more, **scope):
+    """Validate ``count`` steps that are always enabled, and then one with ``guard``."""
+    model = Model("cluster", "a cluster", Cluster)
+    model.initial(lambda scope: Counter(scope, scope.quorum))
+    model.transition(name="add")(lambda s: setattr(s, "count", s.count + 1))
+    model.transition(name="commit")(lambda s: require(guard(s)))
+    return validate([call("add")] * count + [call("commit"), *more], model=model, scope=scope)
+
+
+@pytest.mark.parametrize(
+    ("guard", "count", "values"),
+    [
+        (lambda s: s.count >= s.scope.quorum, 2, {"voters": 3}),
+        (lambda s: s.count >= s.left, 2, {"voters": 3}),
+        (lambda s: s.count == s.scope.batch, 150, {"batch": 150}),
+        (lambda s: s.count == 3 * s.scope.batch, 51, {"batch": 17}),
+        (lambda s: s.scope.mode == "open", 1, {"mode": "open"}),
+        (lambda s: s.count == s.scope.batch and s.count == s.scope.voters, 12, {"batch": 12, "voters": 12}),
+    ],
+    ids=["majority", "copied", "equal", "multiple", "choice", "two"],
+)
+def test_names_an_option_that_a_guard_compares_with(guard, count, values):
+    outcome = validate_commit(guard, count)
+    assert outcome.verdict == "inconclusive"
+    assert f"the trace matches with `{format_flags(values)}`" in outcome.remedy
+    assert validate_commit(guard, count, **values).verdict == "conforms"
+    assert validate_commit(guard, count, voters=7, batch=2, mode="strict").verdict == "violates"
+
+
+def test_names_the_option_of_a_guard_although_no_value_matches_more():
+    outcome = validate_commit(lambda s: s.count == s.scope.batch, 2, call("add"), call("commit"))
+    assert outcome.verdict == "inconclusive"
+    assert "that step is enabled with `--batch 3`" in outcome.remedy
+
+
+@pytest.mark.parametrize(
+    "guard", [lambda s: s.scope.is_broken, lambda s: s.count == s.scope.batch and s.seen > 0]
+)
+def test_a_guard_that_no_option_satisfies_excuses_nothing(guard):
+    assert validate_commit(guard, 1).verdict == "violates"
 
 
 def test_names_both_an_option_and_an_action_that_explain_the_trace():
