@@ -104,7 +104,7 @@ class Answer:
         self.properties, self.guarantees, self.selected = properties, guarantees, selected
         self.options, self.graph = options, graph
         self._stalls = [prop for prop in properties.values() if prop.exempts]
-        self._exempt = set().union(*map(self.find_satisfying, self._stalls))
+        self.exempt = set().union(*map(self.find_satisfying, self._stalls))
 
     @cached_property
     def verdicts(self):
@@ -135,7 +135,7 @@ class Answer:
     def ends(self):
         """The states without a successor that no bound, constraint or exemption excuses."""
         terminal = {number for number, edges in enumerate(self.graph.edges) if not edges}
-        return terminal - self._exempt - self.graph.bounded - self.graph.cut
+        return terminal - self.exempt - self.graph.bounded - self.graph.cut
 
     def _combine_verdicts(self):
         """Only selected goals count, and an unreached one only if all other properties are decided."""
@@ -163,7 +163,7 @@ class Answer:
     def is_ever_true(self, name):
         """Return whether a reachable state satisfies a goal, or the goal of a liveness property."""
         prop = self.properties[name]
-        return bool(self.find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self._exempt))
+        return bool(self.find_satisfying(prop) or (prop.kind in LIVENESS_KINDS and self.exempt))
 
     def is_never_triggered(self, name):
         """Return whether no run reaches the property's coverage goal or condition, or evaluates the assertion."""
@@ -192,7 +192,7 @@ class Answer:
         state = ReadRecorder(self.graph.states[0], reads)
         states = (state, state) if prop.kind == "step_property" else (state,)
         for arguments in prop.list_arguments(scope):
-            if not prop.function(*states, *arguments) and prop.kind in LIVENESS_KINDS:
+            if not prop.function(*states, *arguments) and prop.kind in ("final", *LIVENESS_KINDS):
                 any(
                     stall.function(state, *each)
                     for stall in self._stalls
@@ -245,7 +245,7 @@ class Answer:
         graph = self.graph
         return graph.find_states(prop.when, arguments), graph.find_states(
             prop.function, arguments
-        ) | self._exempt
+        ) | self.exempt
 
     def is_counterexample(self, name, arguments, lasso):
         """Return whether ``lasso`` violates an instance of a linear property, and depends on no bound."""

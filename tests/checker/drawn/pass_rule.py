@@ -35,11 +35,10 @@ def find_undeclared_ends(answer):
 
 
 def accepts_every_end(answer, name):
-    """Return whether a property is a ``final`` that is true, and reads no field that changes."""
+    """Return whether a property is a ``final`` that is true or exempt, and reads no field that changes."""
     prop = answer.properties[name]
-    return (
-        prop.kind == "final" and answer.reads_only_constants(prop) and prop.function(answer.graph.states[0])
-    )
+    is_constant = prop.kind == "final" and answer.reads_only_constants(prop)
+    return is_constant and bool(answer.find_satisfying(prop) or answer.exempt)
 
 
 def may_stop_before_sharing(answer):
