@@ -6,6 +6,7 @@ Every front end takes its verdict from `require_evidence`. A violation always st
 from __future__ import annotations
 
 import copy
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +14,7 @@ from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.checker.dsl.declarations import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.dsl.model import DEADLOCK
 from zabcheck.checker.dsl.scope import format_flags
+from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.assertion_log import explain_discarded
 from zabcheck.checker.result import Remark, RemarkKind, append_remarks, format_names
 
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, PropertyResult
 
+END_SEARCH = "the model has no `final`, so a second search tests whether a bound explains each end"
 UNDECLARED_END = StopReason(
     StopCause.UNDECLARED_END,
     detail="a state has no successor, and is not declared final",
@@ -57,7 +60,7 @@ def require_evidence(query: Query, result: CheckResult, run: Callable[[Query], C
         result = replace(result, vacuous=_list_important_vacuous(query, result))
         doubts += (*_explain_vacuous(query.model, result), *_explain_untested(query, result))
     if _may_have_undeclared_end(query, result):
-        ends = run(_build_end_query(query, is_simulation=result.walks is not None))
+        ends = _search_for_end(query, run, is_simulation=result.walks is not None)
         result = replace(result, seconds=result.seconds + ends.seconds)
         if ends.counterexample and ends.counterexample.property != DEADLOCK:
             del ends.properties[DEADLOCK]
@@ -213,8 +216,8 @@ def _may_have_undeclared_end(query: Query, result: CheckResult) -> bool:
     return result.terminal_states > 0 and not is_declared and selected != {PropertyKind.GOAL}
 
 
-def _build_end_query(query: Query, *, is_simulation: bool) -> Query:
-    """Return the query whose counterexample leads to an end that no bound explains.
+def _search_for_end(query: Query, run: Callable[[Query], CheckResult], *, is_simulation: bool) -> CheckResult:
+    """Return a result whose counterexample, if any, leads to an end that no bound explains.
 
     The engines test for a bound only while they check deadlocks, so this takes a second search. Walks keep their
     properties, because those steer them.
@@ -224,7 +227,11 @@ def _build_end_query(query: Query, *, is_simulation: bool) -> Query:
     options = replace(
         query.options, properties=properties, witness=None, all_violations=False, checkpoint=None, resume=None
     )
-    return replace(query, model=query.model.forbid_ends(), options=options)
+    query = replace(query, model=query.model.forbid_ends(), options=options).with_progress_remark(END_SEARCH)
+    if options.symmetry:
+        with suppress(UsageError):  # a check of deadlocks also needs symmetric bounds
+            return run(query)
+    return run(replace(query, options=replace(query.options, symmetry=False)))
 
 
 def _add_end(result: CheckResult, ends: CheckResult) -> CheckResult:

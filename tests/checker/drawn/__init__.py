@@ -23,11 +23,4 @@ that reproduce it. `--warm-caches` repeats the native searches with the transiti
 
 The test does not cover `@model.varies`, channels or refinement. It tests resuming from a checkpoint only after a stop
 at a depth limit. `zabcheck gate` normally runs its checks in separate processes, but does so here in only one test.
-
-On the 300 models of the score in docs/accuracy.md, 60 walks per model found 201 of the 202 violations that exist,
-without a false alarm.
-
-With `--engines-only --first-seed 1310000 --models 412`, both engines agree with the oracle on all models. All of these
-have a `leads_to`, 300 have a fault with an effect, and in 68 a fault after the condition decides the verdict. As a
-control, release 0.6.0 disagrees on 20 of the first 58.
 """

@@ -73,7 +73,7 @@ class State:
     peers: frozenset = frozenset()
 
 
-def make_model(step=None, invariant=None, *, state=State, steps=2):
+def make_model(step=None, invariant=None, *, state=State, steps=2, has_final=True):
     """Return a model that takes ``step(s, i)`` up to ``steps`` times, for i in 1, 2."""
     model = Model("m", "a small model", Scope)
     model.initial(lambda scope: state())
@@ -85,7 +85,8 @@ def make_model(step=None, invariant=None, *, state=State, steps=2):
         if step:
             step(s, i)
 
-    model.final(lambda s: s.steps == steps)
+    if has_final:
+        model.final(lambda s: s.steps == steps)
     if invariant:
         model.invariant(name="inv")(invariant)
     return model
@@ -168,7 +169,7 @@ def raise_error(s, i):
     ],
 )
 def test_rejects_a_transition_that_differs(golden, step):
-    error = expect_rejection(make_model(step))
+    error = expect_rejection(make_model(step, has_final=False))
     assert error.where.startswith(__file__)
     golden(mask_line_numbers(error).replace(__file__, "model.py"))
 
@@ -485,7 +486,9 @@ def test_accepts_documented_behavior(step):
 
 def test_initial_state_may_share_an_object_that_is_only_replaced():
     model = make_model(
-        lambda s, i: setattr(s, "a", Node(i)), state=lambda: State(a=TEMPLATES[0], b=TEMPLATES[0])
+        lambda s, i: setattr(s, "a", Node(i)),
+        state=lambda: State(a=TEMPLATES[0], b=TEMPLATES[0]),
+        has_final=False,
     )
     assert run_check(model).plain_evaluations == 10
 
@@ -497,7 +500,7 @@ def test_ignores_an_error_beyond_the_first_violation():
 
 
 def test_does_not_expand_a_state_outside_the_constraints():
-    model = make_model(disable)
+    model = make_model(disable, has_final=False)
     model.constraint(lambda s: s.steps == 0)
     assert run_check(model).plain_evaluations == 4
 
@@ -538,7 +541,9 @@ def test_accepts_a_larger_sample_of_every_shipped_model(monkeypatch, name):
 
 @pytest.mark.parametrize("engine", ENGINES)
 def test_covers_a_small_model_completely(engine):
-    result = run_check(make_model(lambda s, i: setattr(s, "out", i), lambda s: True, steps=10), engine)
+    result = run_check(
+        make_model(lambda s, i: setattr(s, "out", i), lambda s: True, steps=10, has_final=False), engine
+    )
     assert (result.distinct_states, result.plain_evaluations) == (21, 21 * 3)
 
 

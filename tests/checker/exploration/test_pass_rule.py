@@ -7,6 +7,7 @@ import pytest
 import zabcheck
 from tests.checker.agreement import needs_core
 from zabcheck.checker import (
+    Id,
     Limits,
     Model,
     Options,
@@ -43,6 +44,11 @@ class State:
     failed: bool = False
     one: Box = field(default_factory=Box)
     other: Box = field(default_factory=Box)
+
+
+@dataclass
+class Flags:
+    raised: dict
 
 
 def build(*parts):
@@ -241,6 +247,23 @@ def test_a_resumed_search_finds_an_end_that_lies_before_its_checkpoint(tmp_path)
     stopped = check(model, {"top": 9}, Options(limits=Limits(depth=7), checkpoint=path))
     assert (stopped.stop_reason.cause, stopped.terminal_states) == (StopCause.DEPTH_LIMIT, 1)
     assert check(model, {"top": 9}, Options(resume=path)).stop_reason.cause is StopCause.UNDECLARED_END
+
+
+@needs_core
+def test_ends_are_found_although_the_bounds_are_not_symmetric():
+    first, second = Id("a"), Id("b")
+    model = Model("pair", "two flags", Scope)
+    model.identities(lambda scope: (first, second))
+    model.initial(lambda scope: Flags({first: False, second: False}))
+    model.invariant(name="AtMostOne")(lambda s: sum(s.raised.values()) <= 1)
+
+    @model.transition(over=lambda scope: (first, second))
+    def lift(s, me):
+        require(not s.raised[me])
+        (require_bound if me == first else require)(not any(s.raised.values()))
+        s.raised[me] = True
+
+    assert check(model, options=Options(symmetry=True)).stop_reason.cause is StopCause.UNDECLARED_END
 
 
 def test_the_remedy_for_a_vacuous_guarantee_names_its_bounds():

@@ -70,7 +70,10 @@ def test_a_release_reaches_the_goal_without_the_exemption():
 
 
 def test_the_first_line_of_a_pass_names_the_exemption(capsys):
-    assert main(["check", "zookeeper", *format_flags(ADDITION).split(), "--quiet"]) == 0
+    assert (
+        main(["check", "zookeeper", *format_flags(ADDITION).split(), "--property", "Recovery", "--quiet"])
+        == 0
+    )
     assert "(exempt from liveness: JoinerAhead)" in " ".join(capsys.readouterr().out.split())
 
 

@@ -63,7 +63,7 @@ def test_a_search_over_all_changes_suggests_one_search_per_kind(capsys: pytest.C
     large = ["check", "zookeeper", "--release", "fixed", "--reconfigurations", "1", "--max-depth", "1"]
     assert main(large) == 3
     (command,) = (line.split() for line in capsys.readouterr().err.splitlines() if line.endswith("KIND"))
-    assert main([*command[1:-1], "remove", "--servers", "2"]) == 0
+    assert main([*command[1:-1], "remove", "--servers", "2", "--property", "CommittedSurvives"]) == 0
     assert "KIND" not in capsys.readouterr().err
     assert main([*large, "--quiet"]) == 3
     assert capsys.readouterr().err == ""
