@@ -14,6 +14,8 @@ def add(s, amount):
     require(s.n + amount <= 4)
     s.n += amount
 
+model.final(lambda s: True)
+
 @model.invariant()
 def not_four(s):
     return s.n != 4
@@ -54,7 +56,7 @@ CASES = {
     "the violation moved into the trace": ({"!= 4": "!= 2"}, "check", "", 1),
     "the property was relaxed": ({"!= 4": "!= 5"}, "check", "", 0),
     "another unsafe initial state": ({"n=0": "n=1"}, "check", "", 1),
-    "a safe initial state": ({"n=0": "n=5"}, "check", "", 0),
+    "a safe initial state": ({"n=0": "n=5", "<= 4": "<= 6"}, "check", "", 0),
     "the fix breaks another property": (FIX | {"99": "3"}, "check", "", 1),
     "the fix breaks a renamed property": (FIX | {"99": "3", "other": "renamed"}, "check", "", 1),
     "the fix breaks a property outside the query": (FIX | {"99": "3"}, "check --property not_four", "", 0),
@@ -101,7 +103,7 @@ def test_a_shallower_violation_does_not_hide_the_stored_one(zabcheck, record):
 @pytest.mark.slow
 @pytest.mark.parametrize(("options", "status"), [((), 1), (("--no-liveness",), 0)])
 def test_liveness_is_checked_if_the_query_checked_it(zabcheck, record, options, status):
-    source = SOURCE.replace("model.goal", "model.eventually") + "model.final(lambda s: True)\n"
+    source = SOURCE.replace("model.goal", "model.eventually")
     stored, model = record(FIX, "check", *options, source=source)
     assert zabcheck("check", model, *options).status == status
     assert zabcheck("replay", stored, "--model", model).status == status

@@ -220,7 +220,7 @@ def test_a_process_without_a_result_makes_the_suite_inconclusive(run_scripts, en
 
 
 def test_the_processes_divide_the_memory_and_a_scope_that_needs_more_is_repeated_alone(run_scripts):
-    limit = read_current_memory() + (4 << 30)
+    limit = 4 * read_current_memory() + (4 << 30)  # each process starts with the memory of this one
 
     def need_a_third(query):
         assert 1 << 30 < query.options.limits.memory < limit / 3
