@@ -116,7 +116,7 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
             PASSES + "severs = 2\n",
             2,
             "mistaken",
-            "::error file=zabcheck.toml,line=9,title=command%3A error",
+            "::error file=zabcheck.toml,line=10,title=command%3A error",
         ),
     ],
 )
