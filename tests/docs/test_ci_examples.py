@@ -22,7 +22,6 @@ EXAMPLES = {text.split()[1]: text for text in BLOCKS}
 WORKFLOW, GITLAB, HOOK = ".github/workflows/zabcheck.yml", ".gitlab-ci.yml", ".pre-commit-config.yaml"
 PYTEST_FILES = ("test_checks.py", "test_random_runs.py")
 SMALLER_EXAMPLES = {
-    "test_checks.py": EXAMPLES["test_checks.py"].replace('"zab", ', '"zab", servers=2, '),
     "test_random_runs.py": EXAMPLES["test_random_runs.py"]
     + "from hypothesis import settings\n"
     + "TestTwoPhaseCommit.settings = settings(TestTwoPhaseCommit.settings, max_examples=3)\n",

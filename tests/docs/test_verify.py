@@ -48,7 +48,7 @@ def test_the_readme_shows_the_screen(verify, capsys, rewrite):
 
 
 @pytest.mark.system
-@pytest.mark.long_except("vacuous")
+@pytest.mark.long_except("unchecked")
 @pytest.mark.parametrize(
     ("part", "constants", "complaint"),
     [
@@ -63,11 +63,10 @@ def test_the_readme_shows_the_screen(verify, capsys, rewrite):
             {"BOTH_BUGS": f"{SMALL} --variant no-trunc --max-depth 25"},
             "expected 'holds', but got 'incomplete'",
         ),
-        ("check_election", {"ELECTION": f"{SMALL} --crashes 0"}, "expected 'holds', but got 'vacuous'"),
         ("check_election", {"ELECTION": f"{SMALL} --property Agreement"}, "but got 'not checked'"),
         ("replay_lost_write", {"LOST_WRITE": SMALL}, "expected 'violated', but got 'holds'"),
     ],
-    ids=["no-bug", "wrong-fix", "limit", "vacuous", "unchecked", "no-counterexample"],
+    ids=["no-bug", "wrong-fix", "limit", "unchecked", "no-counterexample"],
 )
 def test_an_unexpected_search_fails(verify, monkeypatch, capsys, part, constants, complaint):
     keep_only(verify, monkeypatch, part)
@@ -77,6 +76,14 @@ def test_an_unexpected_search_fails(verify, monkeypatch, capsys, part, constants
     printed = " ".join(capsys.readouterr().out.split())
     assert "failed:" in printed
     assert complaint in printed
+
+
+@pytest.mark.system
+def test_a_vacuous_search_gives_no_verdict(verify, monkeypatch, capsys):
+    keep_only(verify, monkeypatch, "check_election")
+    monkeypatch.setattr(verify, "ELECTION", f"{SMALL} --crashes 0")
+    assert verify.main() == 2
+    assert "CommittedSurvives is vacuous" in " ".join(capsys.readouterr().err.split())
 
 
 @pytest.mark.parametrize(
