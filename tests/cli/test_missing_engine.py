@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
 WARNING = "zabcheck: warning: the native engine is not built"
-GATE = '[[check]]\nmodel = "two-phase-commit"\nrms = [1, 2]\nexpect = "holds"\n'
+GATE = '[[check]]\nmodel = "two-phase-commit"\nrms = [2, 3]\nexpect = "holds"\n'
 
 
 @pytest.fixture(scope="module")

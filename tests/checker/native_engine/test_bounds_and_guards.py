@@ -94,8 +94,8 @@ def test_a_lopsided_bound_matters_to_liveness_but_not_to_an_invariant():
 
 
 def test_a_lopsided_bound_does_not_hide_an_undeclared_end():
-    with pytest.raises(UsageError, match="require_bound"):
-        native(make_lock({A}, has_final=False), None, symmetry=True)
+    result = native(make_lock({A}, has_final=False), None, symmetry=True)
+    assert (result.verdict, result.undecided_run.property) == ("incomplete", "Deadlock")
 
 
 @pytest.mark.slow

@@ -89,7 +89,7 @@ def test_large_scopes_match_the_independent_count(bounds: Bounds) -> None:
 )
 def test_ghosts_add_few_states(bounds: Bounds) -> None:
     baseline = check(model, without_ghosts(bounds), Options(cache=False), engine="native")
-    ghosts = check(model, Scope(*bounds), Options(cache=False), engine="native")
+    ghosts = check(model, vars(Scope(*bounds)), Options(cache=False), engine="native")
     assert (ignore_vacuity(ghosts), ghosts.distinct_states) == ("holds", COUNTS_WITH_GHOSTS[bounds])
     assert ghosts.distinct_states < 1.12 * baseline.distinct_states
 
