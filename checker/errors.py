@@ -56,6 +56,10 @@ class CheckerError(Exception):
         return f"{self.message} ({self.hint})" if self.hint else self.message
 
 
+class StopRequest(Exception):  # noqa: N818 - not an error
+    """The base class of `StopSearch`, for the layers that only let it pass."""
+
+
 class UsageError(CheckerError):
     """An invalid request: an unknown name, an impossible scope, or a file that cannot be read or written."""
 

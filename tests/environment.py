@@ -12,7 +12,9 @@ from _pytest.pytester import SysModulesSnapshot
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+import zabcheck
 from zabcheck.checker.dsl.model import has_user_code
+from zabcheck.checker.dsl.model_exceptions import describe_failure, locate_exception
 from zabcheck.implementation.local.layout import DEFAULT_PORT_RANGE, PORTS_VARIABLE
 
 # Hypothesis measures deadlines and `too_slow` in wall-clock time.
@@ -56,6 +58,14 @@ def partition_ports(index, count):
     return f"{first}-{first + size - 1}"
 
 
+def fail_on_shipped_error(subject, error):
+    """Fail the test if zabcheck's own code cannot explain a trace. For users, that is only a warning."""
+    where = locate_exception(error.__cause__ or error)
+    if not where or where.startswith(os.path.dirname(zabcheck.__file__)):  # noqa: PTH120 - a string is needed
+        raise error
+    return describe_failure(subject, error)
+
+
 @pytest.fixture(scope="session", autouse=True)
 def isolated_environment(tmp_path_factory, pytestconfig):
     """Apply to all tests and their subprocesses. Tests of caching set an empty cache directory of their own."""
@@ -74,6 +84,7 @@ def isolated_environment(tmp_path_factory, pytestconfig):
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
         patch.setattr("zabcheck.reports.tty.progress.LOG_INTERVAL_SECONDS", math.inf)
         patch.setattr("zabcheck.checker.exploration.cross_check.MAX_SECONDS", math.inf)
+        patch.setattr("zabcheck.checker.dsl.model_exceptions.describe_failure", fail_on_shipped_error)
         if not pytestconfig.getoption("--cross-check"):
             # The tests check thousands of models, and some count the calls of their functions.
             patch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)
@@ -88,6 +99,12 @@ def isolated_environment(tmp_path_factory, pytestconfig):
 def cross_checked(monkeypatch):
     """Cross-check the test's models on plain objects, as outside the tests."""
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", has_user_code)
+
+
+@pytest.fixture
+def tolerating_errors(monkeypatch):
+    """Keep a trace although zabcheck's own code cannot explain it, as outside the tests."""
+    monkeypatch.setattr("zabcheck.checker.dsl.model_exceptions.describe_failure", describe_failure)
 
 
 @pytest.fixture(autouse=True, scope="session")

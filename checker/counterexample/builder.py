@@ -15,6 +15,7 @@ from zabcheck.checker.counterexample.lasso import explain_invalid_lasso
 from zabcheck.checker.counterexample.lifecycle import build_lifecycle
 from zabcheck.checker.counterexample.message_flow import infer_messages, list_actors
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
+from zabcheck.checker.dsl.model_exceptions import tolerate_errors
 from zabcheck.checker.dsl.primitives import capture_assertion_detail, capture_choices, capture_narration
 from zabcheck.checker.dsl.values import is_same_value, render, render_change
 from zabcheck.checker.errors import CheckerError
@@ -88,12 +89,31 @@ def build_counterexample(
         since=violation.since if violation else None,
         when=_get_function_name(prop.when) if violation and prop.when else "",
         cycle_from=violation.cycle_from if violation else None,
-        source_lines=tuple(
-            evaluator.model.locate_violation(evaluator.load_proxy(states[-1]), prop.name, arguments.values())
-        ),
     )
-    return dataclasses.replace(
-        trace, followed=build_lifecycle(*replay_with_ignored_fields(evaluator, states, path), trace)
+
+    def locate() -> Trace:
+        last = evaluator.load_proxy(states[-1])
+        lines = evaluator.model.locate_violation(last, prop.name, arguments.values())
+        return dataclasses.replace(trace, source_lines=tuple(lines))
+
+    located = explain_trace(trace, "the search for the violation's line", locate)
+    return add_lifecycle(*replay_with_ignored_fields(evaluator, states, path), located)
+
+
+def explain_trace(trace: Trace, subject: str, explain: Callable[[], Trace]) -> Trace:
+    """Return ``explain()``, which adds ``subject`` to ``trace``. If that fails, return ``trace`` with the error."""
+    errors = list(trace.explanation_errors)
+    with tolerate_errors(subject, errors):
+        return explain()
+    return dataclasses.replace(trace, explanation_errors=tuple(errors))
+
+
+def add_lifecycle(evaluator: Evaluator, states: Sequence[State], trace: Trace) -> Trace:
+    """Return ``trace`` with the timeline of the subject that it concerns."""
+    return explain_trace(
+        trace,
+        "the timeline",
+        lambda: dataclasses.replace(trace, followed=build_lifecycle(evaluator, states, trace)),
     )
 
 
@@ -110,8 +130,7 @@ def replay_with_ignored_fields(
 def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[PathStep]) -> Trace:
     """Return the trace of a path, without reference to any property."""
     evaluator, states = replay_with_ignored_fields(evaluator, states, path)
-    spec = evaluator.model.ensemble_spec
-    return Trace(
+    trace = Trace(
         property="",
         arguments={},
         clause="",
@@ -123,7 +142,13 @@ def build_trace(evaluator: Evaluator, states: Sequence[State], path: Sequence[Pa
         ),
         lanes=tuple(map(evaluator.render_value, list_actors(evaluator))),
         messages=infer_messages(evaluator, states, path),
-        views=EnsembleViewBuilder(evaluator, spec).build(states, path) if spec else (),
+    )
+    if (spec := evaluator.model.ensemble_spec) is None:
+        return trace
+    return explain_trace(
+        trace,
+        "the picture",
+        lambda: dataclasses.replace(trace, views=EnsembleViewBuilder(evaluator, spec).build(states, path)),
     )
 
 
@@ -134,14 +159,18 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
     actors_by_name = {evaluator.render_value(candidate): candidate for candidate in list_actors(evaluator)}
     actor = transition.get_actor(instance)
     concerned = instance.arguments if actor is None else (actor,)
-    return Step(
+    story, errors = capture_narration(lambda: evaluator.take_step(before, path_step)), list[str]()
+    down: list[str] = []
+    with tolerate_errors("the list of running actors", errors):
+        down = [name for name, each in actors_by_name.items() if not evaluator.is_running(after, each)]
+    step = Step(
         transition=instance.name,
         arguments=evaluator.render_arguments(instance),
         changes=diff_states(evaluator, before, after),
         choices=path_step.choices,
         sentence=transition.sentence,
         chosen=list_chosen(evaluator, before, path_step),
-        story=capture_narration(lambda: evaluator.take_step(before, path_step)),
+        story=story,
         lanes=tuple(name for name in map(evaluator.render_value, concerned) if name in actors_by_name),
         environment=actor is None,
         fault=transition.fault,
@@ -151,10 +180,9 @@ def build_step(evaluator: Evaluator, path_step: PathStep, before: State, after: 
             for field, old, new in zip(fields, before, after, strict=True)
             if field.durable and not is_same_value(old, new)
         ),
-        down=tuple(
-            name for name, candidate in actors_by_name.items() if not evaluator.is_running(after, candidate)
-        ),
+        down=tuple(down),
     )
+    return dataclasses.replace(step, story=f"{step.words}; {errors[0]}") if errors else step
 
 
 def list_chosen(evaluator: Evaluator, before: State, step: PathStep) -> tuple[str, ...]:

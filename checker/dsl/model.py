@@ -28,6 +28,7 @@ from zabcheck.checker.dsl.declarations import (
     ViolationContext,
 )
 from zabcheck.checker.dsl.iterators import require_no_shared_iterator
+from zabcheck.checker.dsl.model_exceptions import tolerate_errors
 from zabcheck.checker.dsl.primitives import Assertion, declared_assertions
 from zabcheck.checker.dsl.property_catalog import NO_ENTRY, Glossary
 from zabcheck.checker.dsl.registration import (
@@ -39,6 +40,7 @@ from zabcheck.checker.dsl.registration import (
     require_property_keywords,
     require_repeatable,
 )
+from zabcheck.checker.dsl.report_data import Remark, RemarkKind
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import ContractError, UsageError, locate_function
 from zabcheck.checker.suggestions import require_known
@@ -49,7 +51,7 @@ if TYPE_CHECKING:
     from typing import Unpack
 
     from zabcheck.checker.dsl.ensemble_view import EnsembleSpec
-    from zabcheck.checker.dsl.report_data import KnownBug, Remark, Suggestion
+    from zabcheck.checker.dsl.report_data import KnownBug, Suggestion
     from zabcheck.checker.dsl.values import Id
 
 __all__ = [
@@ -640,7 +642,15 @@ class Model(Generic[C]):
         self, scope: C, violated: ViolationContext[C] | None = None
     ) -> tuple[str | Remark | KnownBug, ...]:
         """Return the model's caveats on a verdict, such as the known bug found or bugs that the bounds hide."""
-        return tuple(self._remarks(scope, violated)) if self._remarks else ()
+        if self._remarks is None:
+            return ()
+        if violated is None:  # no pass may lose its caveats
+            return tuple(self._remarks(scope, None))
+        remarks: list[str | Remark | KnownBug] = []
+        errors: list[str] = []
+        with tolerate_errors("the search for known bugs", errors):
+            remarks.extend(self._remarks(scope, violated))
+        return (*remarks, *(Remark(RemarkKind.WARNING, error) for error in errors))
 
     def remark_on_pass(self, scope: C, selected: tuple[str, ...]) -> tuple[str | Remark | Suggestion, ...]:
         """Return the remarks on a search in which the ``selected`` properties hold."""

@@ -21,8 +21,7 @@ from itertools import starmap
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
-from zabcheck.checker.counterexample.builder import build_trace, replay_path
-from zabcheck.checker.counterexample.lifecycle import build_lifecycle
+from zabcheck.checker.counterexample.builder import add_lifecycle, build_trace, replay_path
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
@@ -231,7 +230,8 @@ class _RefinementChecker:
         trace = replace(
             build_trace(evaluator, states, failure.path), property=REFINEMENT_PROPERTY, clause=description
         )
-        if lifecycle := build_lifecycle(evaluator, states, trace):
+        trace = add_lifecycle(evaluator, states, trace)
+        if lifecycle := trace.followed:
             words = trace.steps[-1].words
             trace = replace(
                 trace, followed=lifecycle.with_turning_point(len(trace.steps), words, description, "")

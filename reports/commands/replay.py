@@ -71,7 +71,10 @@ def summarize_replay(
         summary = Summary(
             verdict,
             f"{subject} {describe_violation(label, replay.fault, replay.sentence)}",
-            details=describe_known_bugs(replay.known_bugs),
+            details=(
+                *describe_known_bugs(replay.known_bugs),
+                *(Field("Warning", error) for error in trace.explanation_errors),
+            ),
             print_body=lambda console: print_trace_summary(
                 console, trace, format_conclusion(trace, "", "is false", label)
             ),

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
-from zabcheck.model.zookeeper.catalog.switches import VoteOrder
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Role
 
@@ -16,22 +16,32 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.server import Server
     from zabcheck.model.zookeeper.transitions.effects import Effect
 
-# The parts of a vote that a faulty order does not compare.
-IGNORED_PARTS = {VoteOrder.ZXID_SID: ("epoch",), VoteOrder.SID: ("epoch", "zxid")}
+# The parts of a vote, each with its field.
+VOTE_PARTS = {"epoch": "epoch", "zxid": "zxid", "id": "leader"}
 
 
 def _explain_preference(me: Server, winner: Vote, *losers: Vote) -> str:
     """Return a suffix such as `` (higher zxid)`` with the part by which ``winner`` beats the best of ``losers``."""
-    ignored = IGNORED_PARTS.get(me.scope.switches.vote_order, ())
-    parts = [
-        (name, key) for name, key in (("epoch",) * 2, ("zxid",) * 2, ("id", "leader")) if name not in ignored
-    ]
     deciding = [
-        next(index for index, (_, key) in enumerate(parts) if getattr(winner, key) > getattr(loser, key))
-        for loser in losers
-        if election.prefers_vote(me, winner, loser)
+        _find_deciding_part(me, winner, each) for each in losers if election.prefers_vote(me, winner, each)
     ]
-    return f" (higher {parts[max(deciding)][0]})" if deciding else ""
+    if not deciding or "" in deciding:
+        return ""
+    return f" (higher {max(deciding, key=list(VOTE_PARTS).index)})"
+
+
+def _find_deciding_part(me: Server, winner: Vote, loser: Vote) -> str:
+    """Return the first higher part of ``winner`` that alone would make ``loser`` a better vote; ``""`` if none would.
+
+    This asks the protocol, because a mutant or an edit may order the votes in any way.
+    """
+    for part, field in VOTE_PARTS.items():
+        value = getattr(winner, field)
+        if value > getattr(loser, field) and election.prefers_vote(
+            me, replace(loser, **{field: value}), loser
+        ):
+            return part
+    return ""
 
 
 def describe_election(leader: Server, supporters: Sequence[Server]) -> str:

@@ -10,11 +10,13 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING
 
+from zabcheck.checker.counterexample.builder import explain_trace
 from zabcheck.checker.dsl.model import has_user_code
+from zabcheck.checker.dsl.model_exceptions import tolerate_errors
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Options, Problem
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
-from zabcheck.checker.result import Lifecycle
+from zabcheck.checker.result import Lifecycle, append_remarks, warn_of_explanation_errors
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,6 +26,8 @@ if TYPE_CHECKING:
     from zabcheck.checker.proof.result import RefinementViolation
     from zabcheck.checker.result import BaselineComparison, CheckResult, KnownBug, Trace
 
+ROOT_CAUSE = "the search for the root cause"
+
 
 def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
     """Return ``result`` with the root cause marked in each counterexample for which one can be found."""
@@ -32,12 +36,15 @@ def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
 
     def explain() -> CheckResult:
         trace = locate_root_cause(query, counterexample, result.known_bugs)
-        return dataclasses.replace(
+        explained = dataclasses.replace(
             result,
             counterexample=trace,
-            remarks=(*result.remarks, *_describe_cause_without_step(query, trace)),
             other_violations=tuple(locate_root_cause(query, trace, ()) for trace in result.other_violations),
         )
+        remarks: list[str] = []
+        with tolerate_errors(ROOT_CAUSE, remarks):
+            remarks.extend(_describe_cause_without_step(query, trace))
+        return warn_of_explanation_errors(append_remarks(explained, *remarks))
 
     def on_stop(reason: StopReason) -> CheckResult:
         return dataclasses.replace(result, remarks=(*result.remarks, f"the root cause is unknown: {reason}"))
@@ -47,8 +54,14 @@ def add_root_causes(query: Query, result: CheckResult) -> CheckResult:
 
 def locate_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) -> Trace:
     """Return ``trace`` with its root cause and its baseline comparison. ``bugs`` are the known bugs that it matches."""
-    if not trace.steps:
-        return trace
+    return (
+        explain_trace(trace, ROOT_CAUSE, lambda: _mark_root_cause(query, trace, bugs))
+        if trace.steps
+        else trace
+    )
+
+
+def _mark_root_cause(query: Query, trace: Trace, bugs: tuple[KnownBug, ...]) -> Trace:
     baseline, violation = _replay_on_baseline(query, trace), _find_refinement_violation(query, trace)
     lifecycle = trace.followed or Lifecycle("", trace.lanes, ())
     number, reason = None, _describe_defect(query, trace, bugs)

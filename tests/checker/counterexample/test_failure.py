@@ -307,10 +307,10 @@ def test_a_step_property_that_raises_only_on_a_stuttering_step():
 
 
 @pytest.mark.parametrize("engine", ["interpreted", "native"])
-def test_the_error_is_kept_if_its_trace_cannot_be_built(engine):
+def test_the_error_is_kept_if_its_trace_cannot_be_built(engine, monkeypatch):
     model = make_counter()
     model.invariant(name="p")(lambda s: 1 // (s.x != 4) == 1)
-    model.runs(lambda _state, actor: int(actor))
+    monkeypatch.setattr("zabcheck.checker.counterexample.failure.build_trace", lambda *_: 1 // 0)
     error = find_error(check, model, engine=engine)
     assert "property 'p' raised ZeroDivisionError" in error.message
     assert error.trace is None
