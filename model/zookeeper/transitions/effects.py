@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 
 
 def act(
-    state: State, sid: int, action: Callable[[Server, Outbox], None], describe: Callable[[Effect], str]
+    state: State,
+    sid: int,
+    action: Callable[[Server, Outbox], None],
+    describe: Callable[[Effect], str] = lambda _: "",
 ) -> None:
     """Run `State.act`, and narrate it with ``describe``."""
     narrate_change(
