@@ -249,4 +249,21 @@ RECONFIG_BUGS = (
         source="FastLeaderElection.getInitId",
         reproduced_on=("3.8.0", "3.9.5"),
     ),
+    Bug(
+        name="promoted-observer-truncates",
+        title="a promoted observer truncates its followers",
+        affects="3.5.3-3.9.3",
+        harm=Harm.WRITE_LOST,
+        faults=(CRASH,),
+        feature=Feature.RECONFIG,
+        precondition="a reconfig that promotes a running observer",
+        trigger="An observer is promoted, and later leads without having restarted. A server that then synchronizes "
+        "with it erases its log, and serves without the committed writes.",
+        sentence="An observer adds each transaction to its committedLog with the zxid 0.",
+        switches={"observer_keeps_zxids": False},
+        needs=ONE_RECONFIG | {"change": "role", "servers": 2, "observers": 1},
+        caught_by=("CommitConsistency",),
+        source="Observer.processPacket",
+        reproduced_on=("3.6.4", "3.8.6", "3.8.7"),
+    ),
 )

@@ -10,7 +10,12 @@ NEEDS_SECOND_SERVER = frozenset(
         # Votes of other servers
         *("ZOOKEEPER-975", "ZOOKEEPER-1419", "ZOOKEEPER-1514", "ZOOKEEPER-2778", "ZOOKEEPER-3769"),
         # The epoch or the history of another server
-        *("ZOOKEEPER-2845", "epoch-strands-server", "stale-handler-lowers-epoch"),
+        *(
+            "ZOOKEEPER-2845",
+            "epoch-strands-server",
+            "failed-write-reuses-epoch",
+            "stale-handler-lowers-epoch",
+        ),
         # A rolling restart that changes the members
         *("ZOOKEEPER-2819", "ZOOKEEPER-3829"),
         # A learner that synchronizes

@@ -167,6 +167,8 @@ Packet = (
     | Ack
     | UpToDate
 )
+# The packets that a learner sends.
+Reply = FollowerInfo | AckEpoch | Ack
 CLOSED_LINK: tuple[Packet | End, ...] = (End(),)
 
 

@@ -219,11 +219,6 @@ def describe_orphan_write(me: Server) -> str:
     return f"the old log thread of server {me.sid} writes {me.orphans[0].zxid} to disk"
 
 
-def describe_log_write_failure(effect: Effect) -> str:
-    """Describe the failure of the log thread's write."""
-    return effect.describe(f"fails to write {effect.before.to_log[0].zxid} to disk")
-
-
 def describe_apply(effect: Effect) -> str:
     """Describe the commit thread's step."""
     return effect.describe(commits=True)

@@ -14,7 +14,7 @@ from zabcheck.conformance.result import DiskComparison, ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.zookeeper.state.log import Stored
-from zabcheck.model.zookeeper.transitions import faults, replication
+from zabcheck.model.zookeeper.transitions import replication
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -97,8 +97,7 @@ def replay_in_process(
 
 def _expand_election(ensemble: InProcessEnsemble, instance: Instance) -> str:
     """Run the real election behind an ``elect`` or ``join`` step. Returns a message if another server wins."""
-    is_interrupted = instance.function is faults.crash_in_snapshot and ensemble.scope.election == "coarse"
-    if is_interrupted or instance.function is replication.elect:
+    if instance.function is replication.elect:
         leader, supporters = instance.arguments
         return "" if ensemble.elect(leader, *supporters) else f"server {leader} was not elected"
     if instance.function is replication.join:
