@@ -26,6 +26,7 @@ _SKIP_REASONS = {
     SkipReason.INCOMPLETE_LOG: "transactions after the snapshot are missing or unreadable",
     SkipReason.NO_COMMON_ZXID: "no common zxid can be rebuilt",
     SkipReason.OTHER_HISTORY: "its history omits transactions of another log",
+    SkipReason.REUSED_ZXID: "its log has different records with the same zxid",
     SkipReason.DAMAGED: "the running tree is damaged",
 }
 

@@ -7,7 +7,7 @@ releases in a DIFF. And only the header of a failed multi counts; see `fingerpri
 from __future__ import annotations
 
 from contextlib import suppress
-from itertools import combinations
+from itertools import combinations, dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
@@ -18,7 +18,7 @@ from zabcheck.formats.transactions import (
 )
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.event import Sent
-from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
+from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs, read_segments
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
@@ -58,6 +58,22 @@ def find_different_record(
         ):
             return zxid
     return None
+
+
+def replays_reused_zxid(runs: Sequence[LogRun], start: int) -> bool:
+    """Return whether a server applies two different records with one zxid to a snapshot that began at ``start``.
+
+    ZooKeeper applies every record from the first one above ``start``, even if its zxid is lower than an earlier one.
+    """
+    replayed, highest = list(dropwhile(lambda run: run.last <= start, runs)), 0
+    for index, run in enumerate(replayed):
+        if run.first <= highest:
+            for earlier, first, last in clip_runs(replayed[:index], run.first, run.last):
+                with suppress(UnreadableError):  # the replay reports it
+                    if find_different_record(first, last, [earlier], [run]) is not None:
+                        return True
+        highest = max(highest, run.last)
+    return False
 
 
 def group_by_history(runs: Mapping[int, Sequence[LogRun]]) -> list[list[int]]:

@@ -17,6 +17,7 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import CreateTxn, SetDataTxn, decode_txn, list_changed_paths
 from zabcheck.formats.zxids import FIRST_ZXID, get_counter
+from zabcheck.traces.disks.equal_records import replays_reused_zxid
 from zabcheck.traces.disks.forks import list_different_records
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import Link
@@ -204,6 +205,9 @@ def _fails_digest_by_own_fault(change: _EpochChange) -> bool:
         return False
     if change.has_invalid_snapshot or change.has_later_end:
         return True
+    # A leader that loaded a later snapshot has skipped the second record of a reused zxid.
+    if replays_reused_zxid(change.disk.runs, change.disk.covered_zxid):
+        return False
     # A digest is a sum over the znodes, so the leader may have lacked some unless its digest is the larger one.
     has_fewer_znodes = mismatch.actual < mismatch.expected
     # If the same two records give another disk the leader's tree, no record is missing between them.

@@ -4,7 +4,8 @@ The common zxid is that of the best vote. A server that lags, or was copied earl
 the others' logs, and its uncommitted tail is skipped, as in synchronization with DIFF and TRUNC. Going back instead is
 impossible: a snapshot cannot be undone, and a fuzzy one may reflect transactions that the copy of its server's log
 does not have yet. Applying uncommitted transactions is harmless, since all trees get the same ones.
-Servers that have different records with one zxid have no common zxid, and their trees are compared as they are.
+Servers that have different records with one zxid have no common zxid, and their trees are compared as they are. A
+replay applies each zxid once, so a server that would load two such records from its own log is not compared.
 
 A tree starts from the snapshot that ZooKeeper loads. If that is ahead of all logs, as in a copy of a running server, an
 older one takes its place, and the others' records fill a gap in the log. Such a tree never counts as agreeing.
@@ -25,7 +26,7 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
-from zabcheck.traces.disks.equal_records import group_by_history
+from zabcheck.traces.disks.equal_records import group_by_history, replays_reused_zxid
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees, with_fastest_tree
 from zabcheck.traces.disks.replay_plan import (
     History,
@@ -231,6 +232,8 @@ class _Comparator:
                 self._skipped.setdefault(
                     server, SkipReason.NO_SNAPSHOT if disk.snapshots or disk.logs else SkipReason.EMPTY
                 )
+            elif replays_reused_zxid(disk.runs, snapshot.start):
+                self._skipped[server] = SkipReason.REUSED_ZXID
             elif last_zxid := max([snapshot.start, *(run.last for run in disk.runs)]):
                 epoch = max(get_epoch(last_zxid), disk.current_epoch * has_epochs)
                 self._pending[server], self._votes[server] = snapshot, _Vote(epoch, last_zxid)

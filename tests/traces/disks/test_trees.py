@@ -11,6 +11,8 @@ from tests.traces.rules.test_replicas import compare, create_nodes, write_comple
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.results.advice import AdviceKind
+from zabcheck.traces.results.replicas import SkippedReplica, SkipReason
+from zabcheck.traces.results.restart import DiskKind
 
 BUGS = Path(__file__).parents[2] / "data/bugs"
 
@@ -234,3 +236,15 @@ def test_equal_trees_with_the_digests_of_a_replaced_leader(epoch, status, tmp_pa
     result = check(tmp_path)
     assert (validate(tmp_path).status, result.verdict) == (status, "incomplete")
     assert result.plan.procedure.search.has_leader_mismatch
+
+
+@pytest.mark.slow
+def test_a_reused_zxid_is_neither_an_equal_tree_nor_a_missing_log():
+    """The running server 1 had /t, and the others did not. No file was removed."""
+    replicas = validate(BUGS / "reused-epoch.tar.gz").replicas
+    assert (replicas.agreeing_servers, replicas.skipped) == (
+        (2, 3),
+        (SkippedReplica(1, SkipReason.REUSED_ZXID),),
+    )
+    result = check(BUGS / "reused-epoch.tar.gz", release="3.9.6")
+    assert (result.verdict, {disk.kind for disk in result.restart.disks}) == ("incomplete", {DiskKind.INTACT})
