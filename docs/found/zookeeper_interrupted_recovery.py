@@ -118,7 +118,11 @@ def run_handler(ensemble: Ensemble, *, is_control: bool) -> Verdict:
     create_znodes(ensemble, *(f"/n{number}" for number in range(10)))
     if not is_control:
         run_stale_handler(ensemble)
+    return write_in_next_epoch(ensemble)
 
+
+def write_in_next_epoch(ensemble: Ensemble) -> Verdict:
+    """Replace follower 2 of leader 3 with server 1, create /t, and judge whether it survives a restart."""
     ensemble.kill(2)
     ensemble.await_not_serving(3)
     ensemble.start(1)

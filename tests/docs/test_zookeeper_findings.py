@@ -25,8 +25,8 @@ from zabcheck.model.zookeeper.catalog.versions import is_in_ranges, resolve_rele
 
 FOUND = Path(__file__).parents[2] / "docs/found"
 NOT_REPRODUCED, REPRODUCED, SETUP_ERROR, UNDECIDED = range(4)
-# How a script without a fault injector reports that it missed a snapshot, whose timing only the server controls.
-MISSED_SNAPSHOT = "run the script again"
+# How a script reports that it missed a moment that only the server controls, such as that of a snapshot.
+MISSED_MOMENT = "run the script again"
 MAX_RUNS = 3
 NEEDS_LOOP_DEVICES = pytest.mark.skipif(
     not os.access("/dev/loop-control", os.W_OK), reason="needs loop devices"
@@ -181,6 +181,9 @@ def test_sigterm_stops_the_servers(host):
         ("trunc_after_snap", {"holders": [1, 2, 3], "is_logged": True}, UNDECIDED),
         ("unapplied_diff", {"holders": [3]}, REPRODUCED),
         ("unapplied_diff", {"holders": [1, 2, 3]}, NOT_REPRODUCED),
+        ("promoted_observer", {"holders": [2, 4]}, REPRODUCED),
+        ("promoted_observer", {"holders": [1, 2, 3]}, REPRODUCED),
+        ("promoted_observer", {"holders": [1, 2, 3, 4]}, NOT_REPRODUCED),
         ("admin_restore", {"holders": {"/old": [1, 2, 3], "/t": [3]}}, REPRODUCED),
         ("admin_restore", {"holders": {"/old": [1, 2, 3], "/t": [1, 2, 3]}}, NOT_REPRODUCED),
         ("torn_multi", {"first": [1, 2, 3], "second": [2, 3]}, REPRODUCED),
@@ -249,6 +252,13 @@ def test_an_interrupted_recovery_must_keep_a_prefix_and_acknowledged_writes(load
         ("interrupted_recovery snapshot --control --jars 3.9.6", "not reproduced", 1),
         ("interrupted_recovery handler --jars 3.9.6", "acceptedEpoch of server 3 was 3, is 2", 1),
         ("interrupted_recovery handler --control --jars 3.9.6", "not reproduced", 1),
+        ("promoted_observer bug --jars 3.8.6", "server 1: get /t -> NoNode", 1),
+        ("promoted_observer control --jars 3.8.6", "not reproduced", 1),
+        ("promoted_observer stopped --jars 3.8.6", "not reproduced", 1),
+        ("promoted_observer removed --jars 3.8.6", "not reproduced", 1),
+        ("promoted_observer bug --jars 3.9.6", "not reproduced", 1),
+        ("failed_epoch_write bug --jars 3.9.6", "server 3: get /t -> NoNode", 1),
+        ("failed_epoch_write control --jars 3.9.6", "not reproduced", 1),
         pytest.param("power_loss unsynced-record", "get /t -> NoNode", 2, marks=NEEDS_LOOP_DEVICES),
         pytest.param("power_loss sync-mount", "not reproduced", 1, marks=NEEDS_LOOP_DEVICES),
     ],
@@ -315,7 +325,7 @@ def assert_script_prints(script, evidence, count):
         port = str(free_ports(13)[0])
         command = [sys.executable, FOUND / f"zookeeper_{name}.py", *scenario, "--port", port]
         result = subprocess.run(command, capture_output=True, text=True, check=False)
-        if MISSED_SNAPSHOT not in result.stdout:
+        if MISSED_MOMENT not in result.stdout:
             break
     expected = NOT_REPRODUCED if evidence.startswith("not reproduced") else REPRODUCED
     assert (result.returncode, result.stdout.count(evidence)) == (expected, count), result
