@@ -67,6 +67,12 @@ class QuorumChange:
         return self.new.quorums.voters.difference(self.old.endpoints) if is_reconfig else frozenset()
 
     @property
+    def promoted(self) -> frozenset[int]:
+        """The observers that a reconfig makes voters."""
+        observers = self.old.endpoints.keys() - self.old.quorums.voters if self.method == "reconfig" else ()
+        return self.new.quorums.voters.intersection(observers)
+
+    @property
     def may_need_joiner(self) -> bool:
         """Whether a quorum of the old voters can need a joiner's vote to be a quorum of the new ones too."""
         deciding = self.joiners.intersection(sid for loss in self.joint.losses for sid in loss)
@@ -75,9 +81,9 @@ class QuorumChange:
     @property
     def may_need_observer(self) -> bool:
         """Whether failures can leave a quorum of both configurations only if a promoted observer is counted."""
-        old, new = self.old.quorums, self.new.quorums
-        if self.method != "reconfig" or new.voters.isdisjoint(self.old.endpoints.keys() - old.voters):
+        if not self.promoted:
             return False
+        old, new = self.old.quorums, self.new.quorums
         return not self.joint.losses_complete or any(
             all(quorums.contains_quorum(quorums.voters - loss) for quorums in (old, new))
             for loss in self.joint.losses
@@ -111,7 +117,10 @@ def summarize_quorum_change(change: QuorumChange) -> Summary:
             f"{subject} cannot form a quorum of the new configuration",
             details=(
                 Field("Cause", "an observer does not count toward the new quorum while it is being promoted"),
-                Field("Action", "remove the observers first, then add them as voters"),
+                Field(
+                    "Action",
+                    "stop and remove the observers, start them with the new configuration, and then add them as voters",
+                ),
             ),
         )
     if not joint.disjoint and change.unsafe_leaders:
@@ -135,6 +144,7 @@ def summarize_quorum_change(change: QuorumChange) -> Summary:
             *_describe_unsafe_leaders(change),
             *_describe_availability(change),
             *_describe_stalls(change),
+            *_describe_promotion(change),
         ),
         caveats=(*warnings, _NOT_COVERED) if verdict == "holds" else warnings,
     )
@@ -187,6 +197,14 @@ def _describe_stalls(change: QuorumChange) -> Iterator[Field]:
         yield Field("Known bug", f"{effects[name]}; see `zabcheck bugs {name}`")
     if names:
         yield Field("Action", "keep all voters running until the change commits")
+
+
+def _describe_promotion(change: QuorumChange) -> Iterator[Field]:
+    """Yield how to promote observers on the releases in which one that keeps running can erase the others' logs."""
+    if not change.promoted:
+        return
+    servers = _format_servers(change.promoted)
+    yield Field("Action", f"before 3.9.4, keep {servers} stopped until the change has committed")
 
 
 def _format_servers(sids: Iterable[int]) -> str:

@@ -257,6 +257,32 @@ def test_warns_of_a_stall_if_the_new_quorum_can_need_the_new_voter(
         )
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("files", "by", "is_promotion"),
+    [
+        (format_change((1, 2), (3,), (1, 2, 3)), "reconfig", True),
+        (format_change((1, 2), (3,), (1, 2, 3)), "restart", False),
+        (format_change((1, 2), (4,), (1, 2, 3)), "reconfig", False),
+    ],
+    ids=["promote", "promote by restart", "add"],
+)
+def test_advises_stopping_an_observer_that_a_reconfig_promotes(zabcheck, cfg: Path, files, by, is_promotion):
+    cfg.write_text(files[0])
+    Path("new.cfg").write_text(files[1])
+    outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by)
+    assert outcome.status == 0
+    assert ("keep server 3 stopped" in outcome.out) == is_promotion
+
+
+@pytest.mark.slow
+def test_a_quorum_that_needs_an_observer_has_it_stopped_and_removed(zabcheck, cfg: Path, golden_output):
+    old, new = format_change((1,), (2,), (1, 2))
+    cfg.write_text(old)
+    Path("new.cfg").write_text(new)
+    golden_output(zabcheck("quorum", cfg, "new.cfg"))
+
+
 def test_explains_the_risk_of_removing_one_of_two_voters(zabcheck, cfg: Path, golden_output) -> None:
     cfg.write_text(format_members((1, 2)))
     Path("new.cfg").write_text(format_members((1,)))
