@@ -30,6 +30,7 @@ PROMOTION_BUGS = {
     "reconfig-stalls-promotion": "a follower's failure can stall all writes",
     "reconfig-promotes-unlogged": "a new leader can commit the change on too few disks",
 }
+RUNNING_OBSERVER_BUG = "promoted-observer-truncates"
 _NOT_COVERED = Field(
     "Not covered",
     "ZooKeeper's implementation of the change, and crashes during it; only quorums are compared",
@@ -98,6 +99,7 @@ class QuorumChange:
             "reconfig-leader-removed": self.unsafe_leaders,
             **dict.fromkeys(JOINER_BUGS, self.may_need_joiner),
             **dict.fromkeys(PROMOTION_BUGS, self.may_need_observer),
+            RUNNING_OBSERVER_BUG: self.promoted,
         }
         return [name for name, is_exposed in exposed.items() if is_exposed]
 
@@ -200,11 +202,15 @@ def _describe_stalls(change: QuorumChange) -> Iterator[Field]:
 
 
 def _describe_promotion(change: QuorumChange) -> Iterator[Field]:
-    """Yield how to promote observers on the releases in which one that keeps running can erase the others' logs."""
+    """Yield the risk of promoting an observer while it runs, and how to avoid it."""
     if not change.promoted:
         return
+    risk = "before 3.9.4, an observer that is promoted while it runs can later erase its followers' logs"
+    yield Field("Known bug", f"{risk}; see `zabcheck bugs {RUNNING_OBSERVER_BUG}`")
     servers = _format_servers(change.promoted)
-    yield Field("Action", f"before 3.9.4, keep {servers} stopped until the change has committed")
+    yield Field(
+        "Action", f"on those releases, keep {servers} stopped from before the change until it commits"
+    )
 
 
 def _format_servers(sids: Iterable[int]) -> str:

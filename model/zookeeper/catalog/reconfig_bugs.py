@@ -257,13 +257,15 @@ RECONFIG_BUGS = (
         faults=(CRASH,),
         feature=Feature.RECONFIG,
         precondition="a reconfig that promotes a running observer",
+        action="stop an observer before you promote it, and start it once the reconfig has committed",
         trigger="An observer is promoted, and later leads without having restarted. A server that then synchronizes "
         "with it erases its log, and serves without the committed writes.",
+        sign='A server with committed writes logs "Truncating log to get in sync with the leader 0x0".',
         sentence="An observer adds each transaction to its committedLog with the zxid 0.",
         switches={"observer_keeps_zxids": False},
         needs=ONE_RECONFIG | {"change": "role", "servers": 2, "observers": 1},
         caught_by=("CommitConsistency",),
-        source="Observer.processPacket",
-        reproduced_on=("3.6.4", "3.8.6", "3.8.7"),
+        source="Observer.processPacket, LearnerHandler.syncFollower",
+        reproduced_on=("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.9.2", "3.9.3"),
     ),
 )

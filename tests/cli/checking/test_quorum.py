@@ -17,7 +17,7 @@ import pytest
 from tests.cli.masking import mask_measurements
 from zabcheck.model.quorums import Majority
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
-from zabcheck.reports.commands.quorum_change import JOINER_BUGS, PROMOTION_BUGS
+from zabcheck.reports.commands.quorum_change import JOINER_BUGS, PROMOTION_BUGS, RUNNING_OBSERVER_BUG
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -270,8 +270,10 @@ def test_warns_of_a_stall_if_the_new_quorum_can_need_the_new_voter(
 def test_advises_stopping_an_observer_that_a_reconfig_promotes(zabcheck, cfg: Path, files, by, is_promotion):
     cfg.write_text(files[0])
     Path("new.cfg").write_text(files[1])
-    outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by)
+    outcome = zabcheck("quorum", cfg, "new.cfg", "--change-by", by, "--json", "change.json")
+    listed = json.loads(Path("change.json").read_text())["known_bugs"]
     assert outcome.status == 0
+    assert (find_bug(RUNNING_OBSERVER_BUG).name in listed) == is_promotion
     assert ("keep server 3 stopped" in outcome.out) == is_promotion
 
 
