@@ -7,14 +7,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.builder import build_step, build_trace
-from zabcheck.checker.counterexample.replay import replay_trace
+from zabcheck.checker.counterexample.replay import find_matching_steps, replay_trace
 from zabcheck.checker.diagnostics import abbreviate_names
-from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.result import BaselineComparison
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.replay import ReplayedRun
-    from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.dsl.model import Instance, Model
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.result import Step, Trace
 
@@ -63,13 +62,23 @@ def _describe_difference(evaluator: Evaluator, original: Step, baseline: Step) -
 
 
 def _describe_alternative_step(replayed: ReplayedRun, disabled: Step) -> str:
-    """Describe a non-fault step that the same actor can take instead of the disabled one; ``""`` if there is none."""
+    """Describe what the actor does instead of the disabled step; ``""`` if that is unclear.
+
+    That is another outcome of the same transition, or else the only other step of the actor that is no fault.
+    """
     evaluator, state = replayed.evaluator, replayed.states[-1]
-    for instance in evaluator.selection.transitions:
+
+    def is_actors_own(instance: Instance) -> bool:
         transition = evaluator.model.transitions[instance.name]
         actor = transition.get_actor(instance)
-        if transition.fault or actor is None or evaluator.render_value(actor) not in disabled.lanes[:1]:
-            continue
-        for choices, after in evaluator.successors(state, instance):
-            return build_step(evaluator, PathStep(instance, choices), state, after).words
-    return ""
+        return (
+            not transition.fault and actor is not None and evaluator.render_value(actor) in disabled.lanes[:1]
+        )
+
+    instances = filter(is_actors_own, evaluator.selection.transitions)
+    enabled = list(find_matching_steps(evaluator, state, instances, lambda _: True))
+    same = [(step, after) for step, after in enabled if step.instance.name == disabled.transition]
+    if not same and len(enabled) != 1:
+        return ""
+    step, after = (same or enabled)[0]
+    return build_step(evaluator, step, state, after).words

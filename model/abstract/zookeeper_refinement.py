@@ -80,13 +80,24 @@ class _StepMapper:
             yield "crash", sid
         if old_server.role is Role.DOWN and new_server.current_epoch > old_server.current_epoch:
             yield "recover", sid, new_server.current_epoch
+        if new_server.accepted_epoch > old_server.accepted_epoch and not _keeps_serving(
+            old_server, new_server
+        ):
+            yield _promise(sid, new_server)
+
+    def map_epochs_while_serving(
+        self, sid: int, old_server: Server, new_server: Server
+    ) -> Iterator[AbstractStep]:
+        """Yield the steps of a server that writes an epoch file and keeps serving, as only an edited model does.
+
+        They come last, because the rest of the step belongs to the epoch in which the server serves.
+        """
+        if not _keeps_serving(old_server, new_server):
+            return
         if new_server.accepted_epoch > old_server.accepted_epoch:
-            yield (
-                "promise",
-                sid,
-                new_server.accepted_epoch,
-                sid if new_server.leader is None else new_server.leader,
-            )
+            yield _promise(sid, new_server)
+        if new_server.current_epoch > old_server.current_epoch:
+            yield "enter_epoch", sid, new_server.current_epoch
 
     def map_leadership(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield the steps of a leader that starts its epoch with its own history, or that proposes."""
@@ -132,7 +143,8 @@ class _StepMapper:
 
     def map_log_changes(self, sid: int, old_server: Server, new_server: Server) -> Iterator[AbstractStep]:
         """Yield a server's appends, truncations and log replacements, and its acknowledgements of proposals."""
-        old, new, epoch = old_server.disk.log, new_server.disk.log, new_server.accepted_epoch
+        old, new = old_server.disk.log, new_server.disk.log
+        epoch = (old_server if _keeps_serving(old_server, new_server) else new_server).accepted_epoch
         added = new.txns[old.length :] if old.is_prefix_of(new) else ()
         if old.is_prefix_of(new):
             for txn in added:
@@ -212,6 +224,14 @@ def _map_stage(
         yield tuple(map(str, step))
 
 
+def _promise(sid: int, me: Server) -> AbstractStep:
+    return "promise", sid, me.accepted_epoch, sid if me.leader is None else me.leader
+
+
+def _keeps_serving(old: Server, new: Server) -> bool:
+    return old.phase is Phase.BROADCAST and new.phase is Phase.BROADCAST
+
+
 def _is_serving_leader(me: Server) -> bool:
     return me.is_leading and me.phase is Phase.BROADCAST
 
@@ -284,6 +304,7 @@ class ZooKeeperRefinement:
             *for_servers(_StepMapper.map_newleader_ack, ""),
             *for_servers(_StepMapper.map_commits, "{me}.role", "{me}.phase", "{me}.outstanding"),
             *for_servers(_StepMapper.map_deliveries, "{me}.phase", "{me}.tree", "{me}.disk"),
+            *for_servers(_StepMapper.map_epochs_while_serving, "{me}.current_epoch", "{me}.accepted_epoch"),
         ]
 
     def list_observers(self, scope: Scope) -> list[Observer]:

@@ -29,11 +29,11 @@ def act(
     action: Callable[[Server, Outbox], None],
     describe: Callable[[Effect], str] = lambda _: "",
 ) -> None:
-    """Run `State.act`, and narrate it with ``describe``."""
+    """Run `State.act`, and narrate it with ``describe``, followed by any write of an epoch file that it omits."""
     narrate_change(
         lambda: ServerCopy(state, sid),
         lambda: state.act(sid, action),
-        lambda before, after: describe(Effect(state, before, after)),
+        lambda before, after: Effect(state, before, after).narrate(describe),
     )
 
 
@@ -45,6 +45,7 @@ class ServerCopy:
         self.sid, self.role, self.phase, self.leader = sid, me.role, me.phase, me.leader
         self.round, self.proposal, self.finalizing = me.round, me.proposal, me.finalizing
         self.promised_epoch, self.configuration, self.steps = me.promised_epoch, me.configuration, me.steps
+        self.epoch_files = {"acceptedEpoch": me.accepted_epoch, "currentEpoch": me.current_epoch}
         self.disk, self.records, self.tree = me.disk.log.txns, me.disk.records, me.tree.log.txns
         self.to_log, self.not_logged, self.last_committed = (
             me.to_log.value,
@@ -74,6 +75,27 @@ class Effect:
         self.state, self.before, self.after = state, before, after
         self.me = state.servers[after.sid]
         self._last_named: tuple[Zxid, ...] = ()
+        self._untold_epochs = [
+            f"{file} {epoch}"
+            for file, epoch in after.epoch_files.items()
+            if epoch != before.epoch_files[file]
+        ]
+
+    def narrate(self, describe: Callable[[Effect], str]) -> str:
+        """Return ``describe(self)``, and a sentence on the epoch files that it has not mentioned."""
+        sentence, writes = describe(self), self.describe_writes()
+        return "; ".join(filter(None, (sentence, writes and f"server {self.me.sid} {writes}")))
+
+    def describe_writes(self, *zxids: Zxid) -> str:
+        """Return a phrase for writing ``zxids`` and the epoch files that no earlier phrase has; ``""`` for neither.
+
+        One phrase has them all, because the comparison does not show their order.
+        """
+        written = [self.name(*zxids)] if zxids else []
+        if self._untold_epochs:
+            written += self._untold_epochs
+            self._untold_epochs, self._last_named = [], ()
+        return f"writes {join_with_and(written)} to disk" if written else ""
 
     def name(self, *zxids: Zxid) -> str:
         """Name transactions in a sentence: by zxid, or by a pronoun if they were the last to be named."""
@@ -111,12 +133,12 @@ class Effect:
         acknowledged = self._list_acknowledged()
         # The log thread runs after the packet thread, so it writes these after the ACK of NEWLEADER.
         late = [zxid for zxid in written if acknowledges_newleader and zxid in acknowledged]
-        if early := [zxid for zxid in written if zxid not in late]:
-            yield f"writes {self.name(*early)} to disk"
+        if early := self.describe_writes(*(zxid for zxid in written if zxid not in late)):
+            yield early
         if acknowledges_newleader:
             yield self._describe_newleader_ack(late)
         if late:
-            yield f"writes {self.name(*late)} to disk"
+            yield self.describe_writes(*late)
         if after.running_snapshot != before.running_snapshot and (files := after.stored.files):
             applied = subtract(after.tree, before.tree)
             word = "with" if any(map(files.snapshot.has, applied)) else "without"

@@ -42,12 +42,13 @@ def describe_packet(effect: Effect, sender: int, packet: Packet) -> str:
     me = effect.me
     match packet:
         case FollowerInfo(epoch):
-            return effect.describe(_describe_followerinfo(effect, sender, epoch))
+            return effect.describe(*_list_followerinfo_phrases(effect, sender, epoch))
         case LeaderInfo(epoch) if effect.role_change:
             return effect.describe(f"has accepted epoch {me.promised_epoch}", f"rejects epoch {epoch}")
         case LeaderInfo(epoch):
             verb = "has already accepted" if epoch == effect.before.promised_epoch else "accepts"
-            return effect.describe(f"{verb} epoch {epoch}", f"sends ACKEPOCH with last zxid {me.tree.zxid}")
+            acceptance = effect.describe_writes() or f"{verb} epoch {epoch}"
+            return effect.describe(acceptance, f"sends ACKEPOCH with last zxid {me.tree.zxid}")
         case AckEpoch():
             return effect.describe(*_list_ackepoch_phrases(effect, sender))
         case Diff():
@@ -81,16 +82,17 @@ def describe_discovery_outcome(effect: Effect, sender: int, packet: Packet) -> s
     return describe_packet(effect, sender, packet) if effect.role_change or is_rejected or starts_sync else ""
 
 
-def _describe_followerinfo(effect: Effect, learner: int, accepted: int) -> str:
+def _list_followerinfo_phrases(effect: Effect, learner: int, accepted: int) -> tuple[str, ...]:
     """Describe a leader's response to FOLLOWERINFO."""
     me = effect.me
     if effect.role_change:
-        return f"learns that server {learner} has accepted the later epoch {accepted}"
+        return (f"learns that server {learner} has accepted the later epoch {accepted}",)
     if me.handlers[learner].stage is Stage.ABSENT:
-        return f"rejects server {learner}, which has a later configuration"
+        return (f"rejects server {learner}, which has a later configuration",)
     if informed := [sid for sid in me.handlers if LeaderInfo(me.epoch) in effect.list_sent(sid)]:
-        return f"sends LEADERINFO for epoch {me.epoch} to server{'s' * bool(informed[1:])} {join_with_and(informed)}"
-    return f"receives FOLLOWERINFO from server {learner}"
+        receivers = f"server{'s' * bool(informed[1:])} {join_with_and(informed)}"
+        return effect.describe_writes(), f"sends LEADERINFO for epoch {me.epoch} to {receivers}"
+    return (f"receives FOLLOWERINFO from server {learner}",)
 
 
 def _list_ackepoch_phrases(effect: Effect, learner: int) -> Iterator[str]:
@@ -101,6 +103,7 @@ def _list_ackepoch_phrases(effect: Effect, learner: int) -> Iterator[str]:
         return
     if effect.before.phase is Phase.DISCOVERY and me.phase is not Phase.DISCOVERY:
         yield f"leads epoch {me.epoch}"
+        yield effect.describe_writes()
     if not effect.list_sent(learner):
         yield f"receives ACKEPOCH from server {learner}"
     for sid in me.handlers:
@@ -175,7 +178,7 @@ def describe_sync_step(effect: Effect) -> str:
         case Sync.ACK_NEWLEADER:
             return effect.describe(acknowledges_newleader=True)
         case Sync.EPOCH:
-            phrase = f"writes currentEpoch {me.current_epoch} to disk"
+            phrase = effect.describe_writes() or f"keeps currentEpoch {me.current_epoch}"
         case Sync.ACK_UPTODATE:
             phrase = "acknowledges UPTODATE"
         case Sync.SNAPSHOT if me.disk.value != before.stored:
