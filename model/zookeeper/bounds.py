@@ -33,7 +33,7 @@ def describe_bounds(scope: Scope) -> str:
     """Describe the counts and simplifications of ``scope``, followed by the minor options that it changes."""
     counts = [
         describe_counts({name: getattr(scope, name) for name in NOUNS}),
-        format_count(scope.epochs, "epoch"),
+        _describe_epochs(scope),
         *[format_count(scope.rounds, "election round")] * (scope.election == "fine"),
     ]
     omitted = [text for (name, value), text in _SIMPLIFICATIONS.items() if getattr(scope, name) == value]
@@ -43,6 +43,50 @@ def describe_bounds(scope: Scope) -> str:
         if option.metadata["minor"] and (value := getattr(scope, option.name)) != option.default
     }
     return "; ".join(filter(None, (", ".join(counts), ", ".join(omitted), format_flags(minor))))
+
+
+def _describe_epochs(scope: Scope) -> str:
+    epochs, changes = format_count(scope.epochs, "epoch"), _count_spare_epochs(scope)
+    if scope.phases == "election":  # no leader takes an epoch
+        return epochs
+    return f"{epochs} ({f'up to {_format_changes(changes)}' if changes else 'no leader change'})"
+
+
+def _format_changes(count: int) -> str:
+    return format_count(count, "leader change")
+
+
+def _get_first_epoch(scope: Scope) -> int:
+    """Return the epoch of the first leader, whether it already serves or is still to be elected."""
+    return 2 if scope.history else 1  # the initial log has epoch 1
+
+
+def _count_spare_epochs(scope: Scope) -> int:
+    return max(scope.epochs - _get_first_epoch(scope), 0)
+
+
+def _count_leader_faults(scope: Scope) -> int:
+    """Return the number of events in ``scope`` that can each end a leader's epoch. A reset affects only elections."""
+    faults = scope.crashes + scope.partitions + scope.timeouts + scope.write_failures + scope.late_acks
+    # A reconfig can move the leadership once. A rolling restart stops every server, and each may be leading.
+    moves = scope.reconfigurations * (len(scope.sids) if scope.rolls else 1)
+    # The write after the last counter of an epoch makes the leader resign.
+    rollovers = scope.transactions // (scope.counter + 1)
+    return faults + moves + rollovers
+
+
+def describe_missed_leader_changes(scope: Scope) -> str:
+    """Describe the leader changes that the faults allow and the epochs do not; ``""`` if there are none."""
+    # In some divergent starts, the others have already spent an epoch that one server missed.
+    spent = 1 if scope.start == "divergent" else 0
+    wanted = _count_leader_faults(scope)
+    needed = _get_first_epoch(scope) + spent + wanted
+    if scope.phases == "election" or not wanted or scope.epochs >= needed:
+        return ""
+    allowed = max(_count_spare_epochs(scope) - spent, 0)
+    missed = f"more than {_format_changes(allowed)}" if allowed else "a leader change"
+    start = " after a missed epoch" if spent else ""
+    return f"{missed}{start}, although the faults allow {wanted} (--epochs {needed})"
 
 
 def describe_counts(counts: Mapping[str, int]) -> str:
