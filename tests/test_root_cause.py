@@ -218,3 +218,21 @@ def test_no_step_is_the_cause_if_the_variant_only_disables_another():
     assert "each is the same without the variant: the door never opens" in " ".join(result.remarks)
     (case,) = build_check_suite(result, "door").cases
     assert "1. knock()\nthen the system can stay in this state forever" in case.details
+
+
+@pytest.mark.parametrize(("others", "expected"), [(["wait"], "wait (1)"), (["wait", "sing"], "")])
+def test_another_transition_is_expected_only_if_the_actor_has_no_choice(others, expected):
+    model = Model("door", "A door that stays shut", Scope)
+    model.initial(State)
+    model.variant("loose", "The door opens")(lambda _: Scope(has_bug=True))
+    model.invariant(name="shut")(lambda s: s.phase == 0)
+    for name in others:
+        model.transition(name=name, over=lambda _: (1,))(lambda _s, _actor: None)
+
+    @model.transition(over=lambda _: (1,))
+    def open_door(s, _actor):
+        require(s.scope.has_bug)
+        s.phase = 1
+
+    lifecycle = zabcheck.check(model, variant="loose").counterexample.followed
+    assert (lifecycle.turning_point, lifecycle.expected) == (1, expected)
