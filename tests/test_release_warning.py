@@ -35,7 +35,8 @@ def test_the_warning_is_also_listed_as_not_covered(model, options, start):
 
 
 def test_a_check_of_all_properties_warns():
-    result = zabcheck.check("failover", {"release": "3.9.6", "election": "coarse", "discovery": "coarse"})
+    coarse = dict.fromkeys(("grain", "election", "discovery"), "coarse")
+    result = zabcheck.check("failover", {"release": "3.9.6", **coarse})
     (warning,) = (text for text in result.warnings if "CommittedSurvives is violated by trunc-of" in text)
     assert (result.verdict, warning in result.not_covered) == ("holds", True)
 

@@ -138,6 +138,8 @@ class Model(Generic[C]):
         """Maps a violating state, the property's name and its rendered arguments to `Trace.source_lines`."""
         self.use_own_modules: Callable[[], AbstractContextManager[None]] = nullcontext
         """Returns a context in which imports find the modules beside the model's file. The model loader sets it."""
+        self.find_known_loss: Callable[[Model[Any], C, Collection[str]], Variant | None] = lambda *_: None
+        """Maps this model, a scope and the options that the user set to a bug of that scope that a search must find."""
         self.outcome_field = ""
         """A plain field at the root of the state. `CheckResult.outcomes` has its values in all reached states."""
         self.prerequisites: dict[str, Callable[..., tuple[str, tuple[Any, ...]]]] = {}

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, Model, PropertyKind, Variant
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.checker.exploration.query import Query, build_query, exercise_guarantees
+from zabcheck.checker.exploration.query import Query, build_query, exercise_guarantees, expose_known_loss
 from zabcheck.checker.result import CheckResult, Remark, RemarkKind, append_remarks
 from zabcheck.checker.run import build_resumed_query, decide, run_query
 from zabcheck.checks.root_cause import add_root_causes
@@ -43,14 +43,17 @@ def prepare_query(
     build: Callable[..., Query] = _build_with_quorums,
     *,
     is_check: bool = True,
+    is_search: bool = False,
 ) -> Query:
     """Return the query that ``build`` makes of the arguments of `zabcheck.check`, ready to run.
 
     Without ``is_check``, the command decides no guarantee, and so does not need the bounds that exercise them.
+    ``is_search`` marks an exhaustive search, as opposed to random walks, a schedule or a stored trace.
     """
 
     def build_with(bounds: object) -> Query:
         query = build(model, bounds, options, variant)
+        query = expose_known_loss(query) if is_search else query
         query = exercise_guarantees(query) if is_check else query
         # Run the variants' code now, while the caller's limits apply. No limit applies between the phases of a check.
         _ = query.subject

@@ -186,18 +186,18 @@ class ModelAssertions:
         """The options that do not belong to the scope, which may have one with a name such as ``store``."""
         return {name: value for name, value in self.words.items() if name not in self.scope}
 
-    def _build_query(self, *properties: str, witness: str | None = None) -> Query:
+    def _build_query(self, *properties: str, witness: str | None = None, is_search: bool = False) -> Query:
         words = self._search_words
         variants = (*as_tuple(words.get("variant")), *as_tuple(words.get("bug")))
         properties = (*as_tuple(words.get("property")), *properties)
         options = parse_search_options(words | {"property": properties, "witness": witness})
         stored = StoredQuery(self.scope, variants, has_varied_scope(self.item), is_editable=True)
-        return self._kind.phases.restore(self.model, stored, None, options)
+        return self._kind.phases.restore(self.model, stored, None, options, is_search=is_search)
 
     def _run_query(self, *properties: str, witness: str | None = None) -> tuple[Query, CheckResult]:
         self._start_run()
         with fail_on_checker_error():
-            query = self._build_query(*properties, witness=witness)
+            query = self._build_query(*properties, witness=witness, is_search=True)
             if warning := describe_missing_merging(self.model.scope.__module__):
                 self.item.user_properties.append((MERGING_WARNING_PROPERTY, warning))
             result = self._kind.phases.run(query, self._search_words.get("engine"))

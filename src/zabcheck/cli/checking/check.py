@@ -154,7 +154,7 @@ def _prepare_search(arguments: Sequence[str]) -> tuple[argparse.Namespace, Query
             run_phase("opening the checkpoint", lambda: Path(args.resume).open("rb").close())  # a pipe blocks
         except OSError as error:
             raise UsageError(f"--resume: cannot read '{args.resume}': {error.strerror}") from error
-    query = build_query(model, args)
+    query = build_query(model, args, is_search=True)
     args.query_words = (*args.query_words, *format_flags(query.adopted).split())  # for the printed commands
     return args, query
 

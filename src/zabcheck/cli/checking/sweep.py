@@ -99,7 +99,7 @@ def run_sweep(parsers: Sequence[CommandParser], command_lines: Sequence[Sequence
     queries = []
     for model, args in parsed_lines:
         with enforce_limits(limits):
-            queries.append((build_query(model, args), args))
+            queries.append((build_query(model, args, is_search=True), args))
     results = _run_queries(queries)
     from zabcheck.reports.commands.check_suite import build_check_suite
     from zabcheck.reports.commands.sweep import (
