@@ -120,6 +120,8 @@ class KeptWriteRule(Rule):
 
     def _find_bug(self, server: int, zxid: int, findings: Sequence[Finding]) -> str | None:
         reload, disk = self._reloads.get((server, zxid)), self._disk_rule.get_final_histories().get(server)
+        if reload and reload.bug == IN_LOG and reload.trunc.zxid == 0:
+            return None  # every log lacks that zxid, even without a SNAP, and a promoted observer sends it by mistake
         bug = reload.bug if reload else _find_bug_on_disk(disk.directory, zxid) if disk else None
         # A snapshot may rightly have a committed write, so even a suspected loss leaves its bugs in doubt.
         is_ruled_out = any(

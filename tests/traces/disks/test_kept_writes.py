@@ -204,3 +204,13 @@ def test_a_redacted_event_file_names_the_same_bug(name, bug, copy_without, tmp_p
     events = tmp_path / "events.jsonl"
     assert main(["trace", str(copy_without(name, DISKS)), "-o", str(events), "--redact"]) == 0
     assert list_named_bugs(validate(events)) == [bug]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("has_disks", "status"), [(True, "data loss"), (False, "diverged")])
+def test_the_trunc_of_a_promoted_observer_is_not_blamed_on_a_snap(tmp_path, has_disks, status):
+    with tarfile.open(ROOT / "tests/data/bugs/promoted-observer.tar.gz") as archive:
+        archive.extractall(tmp_path, [each for each in archive if has_disks or "version-2" not in each.name])
+    outcome = validate(tmp_path / "recording")
+    assert outcome.status == status
+    assert IN_LOG not in list_named_bugs(outcome)
