@@ -19,6 +19,7 @@ from zabcheck.implementation.disk.disk_thread import DiskThread
 from zabcheck.implementation.wire.quorum_messages import ReceivedSnapshot
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Stored
+from zabcheck.model.zookeeper.state.writes import Write, announce
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -74,6 +75,7 @@ class WindowedHistory(History):
         if self._cached_value is not None and self._cached_value.files is not None:
             super().append(txn)  # in-process replay tracks the model's Files value
             return
+        announce(self, Write.RECORD, txn.zxid)
         self._txns.append(txn)
         self._zxid = max(self._zxid, txn.zxid)
         self._cached_value = None
@@ -126,6 +128,9 @@ class FileBackedHistory(WindowedHistory):
     `flush_pending` before sending any message. Transactions from the log queue are normally durable already,
     because `write_ahead` wrote them before the model appends them.
 
+    Each write updates the model's value first. That announces it, so that a replay can interrupt it before any file
+    changes.
+
     ``on_appended`` is called with each appended transaction.
     """
 
@@ -154,12 +159,12 @@ class FileBackedHistory(WindowedHistory):
 
     def append(self, txn: Txn) -> None:
         """Record ``txn`` as logged, and queue it for `flush_pending` unless `write_ahead` has already submitted it."""
+        super().append(txn)
         if self._written_ahead and self._written_ahead[0] is txn:
             self._written_ahead.popleft()
             self._must_await_write = True
         else:
             self._unwritten.append(txn)
-        super().append(txn)
         self._on_appended(txn)
 
     def get_applied_zxid(self) -> Zxid:
@@ -207,15 +212,19 @@ class FileBackedHistory(WindowedHistory):
 
     def truncate(self, zxid: Zxid, *, snapshots: bool = True) -> None:
         """Durably remove the transactions after ``zxid`` and, with ``snapshots``, the snapshots taken after it."""
-        self.wait()
-        self._written_ahead.clear()
-        self.thread.submit(self.storage.truncate, pack_zxid(zxid), snapshots=snapshots).result()
         if zxid >= self._evicted_zxid:
             super().truncate(zxid, snapshots=snapshots)
         else:
             self._value = Stored(Log(last=Txn(zxid, None)), zxid)
+        self.wait()
+        self._written_ahead.clear()
+        self.thread.submit(self.storage.truncate, pack_zxid(zxid), snapshots=snapshots).result()
 
     def take_snapshot(self, tree: Stored) -> None:
+        super().take_snapshot(tree)
+        self._write_snapshot(tree)
+
+    def _write_snapshot(self, tree: Stored) -> None:
         """Write a snapshot of the database, blocking until it is durable.
 
         The model takes this snapshot before it updates ``currentEpoch``. A crash can occur between the two, so the
@@ -225,16 +234,15 @@ class FileBackedHistory(WindowedHistory):
         self.thread.submit(self.storage.write_epoch_marker).result()
         self.thread.write_snapshot(tree.zxid)
         self.storage.base_zxid = pack_zxid(tree.zxid)
-        super().take_snapshot(tree)
 
     def replace_snapshot(self, tree: Stored) -> None:
         """Write a snapshot of the database, then durably delete the snapshots with higher zxids."""
+        super().replace_snapshot(tree)
         delete_later = partial(self.storage.delete_snapshots_after, pack_zxid(tree.zxid))
         # Autopurge keeps the highest zxids, so several later snapshots would make it delete the new one.
         self.thread.submit(delete_later, keep_newest=True).result()
-        self.take_snapshot(tree)
+        self._write_snapshot(tree)
         self.thread.submit(delete_later).result()
-        super().replace_snapshot(tree)
 
 
 class AppliedHistory(WindowedHistory):

@@ -5,7 +5,8 @@ A model that still has a name keeps it, because a user's model may use it for so
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+import re
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -45,6 +46,31 @@ _RECORDING_PROPERTIES = {
 # The values that the query of a model may need translated.
 QUERY_VALUES = frozenset({*_RELEASES, *_VARIANTS, *_MODEL_PROPERTIES})
 
+# Up to release 0.7.0, the models of ZooKeeper had a transition for each kind of interruption, and for late ACKs.
+_TRANSITIONS = {
+    "break_with_late_acks": "stall_handler",
+    "leader_process_late_ack": "resume_handler",
+    "crash_in_snapshot": "crash_during",
+    "epoch_write_fail": "fail_during",
+    "log_write_fail": "fail_during",
+}
+# By former transition: its parameters, the step that it interrupts, and the choices that select the first write.
+_INTERRUPTIONS = {
+    "crash_in_snapshot": (("leader", "supporters"), "elect", (1, 0)),
+    "epoch_write_fail": (("learner", "leader"), "learner_process_leaderinfo", (1,)),
+    "log_write_fail": (("server",), "log_thread_write", (1,)),
+}
+# This field had the zxids of the ACKs, and now has the packets.
+_LATE_ACKS = re.compile(r"(servers\[\d+\]\.handlers\[\d+\])\.late_acks")
+
+
+class StoredStep(NamedTuple):
+    """A transition with its rendered arguments and its choices."""
+
+    transition: str
+    arguments: dict[str, str]
+    choices: tuple[int, ...]
+
 
 def translate_release(name: str) -> str:
     return _RELEASES.get(name, name)
@@ -76,6 +102,38 @@ def translate_query(
     if _FAILING_WRITES in names and _FAILING_WRITES not in current_names:
         translated["write_failures"] = scope.get("write_failures") or 1
     return translated, current_names
+
+
+def translate_step(step: StoredStep, scope: Mapping[str, Any], transitions: Collection[str]) -> StoredStep:
+    """Return today's form of a step, for the model that has these ``transitions``."""
+    name = _translate(step.transition, _TRANSITIONS, transitions)
+    if name == step.transition or step.transition not in _INTERRUPTIONS:
+        return step._replace(transition=name)
+    parameters, interrupted, choices = _INTERRUPTIONS[step.transition]
+    if step.arguments.keys() != set(parameters):
+        return step
+    values = [step.arguments[parameter] for parameter in parameters]
+    if interrupted == "elect" and scope.get("election") == "fine":
+        interrupted, values = "finalize_election", values[:1]
+    arguments = {"server": values[0], "step": interrupted, "arguments": f"⟨{', '.join(values)}⟩"}
+    return StoredStep(name, arguments, choices)
+
+
+def parse_former_step(text: str) -> StoredStep | None:
+    """Return the step that a name such as ``log_write_fail(1)`` denotes, or ``None`` unless its transition is gone."""
+    transition, _, rest = text.partition("(")
+    if transition not in _TRANSITIONS:
+        return None
+    parameters = _INTERRUPTIONS[transition][0] if transition in _INTERRUPTIONS else ("leader", "learner")
+    values = rest.removesuffix(")").split(", ", len(parameters) - 1)
+    return StoredStep(transition, dict(zip(parameters, values, strict=False)), ())
+
+
+def translate_field(label: str, value: str, transitions: Collection[str]) -> tuple[str, str]:
+    """Return today's label and rendered value of a state field, for the model that has these ``transitions``."""
+    if "stall_handler" in transitions and (match := _LATE_ACKS.fullmatch(label)):
+        return f"{match[1]}.stalled", re.sub(r"\d+\.\d+", r"Ack(zxid=\g<0>)", value)
+    return label, value
 
 
 def find_earlier_revision(scope: Mapping[str, Any], options: Collection[str]) -> str:

@@ -14,6 +14,7 @@ from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.scope import nonempty_subsets
 from zabcheck.model.zookeeper.starts import list_starts
+from zabcheck.model.zookeeper.transitions.interruptions import DURING_FIRST_WRITE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -75,7 +76,7 @@ class Run:
         self._conditions = model.properties[guarantee].instantiate(scope)
         self._state = self._starts[0].build_state(scope)
         self.initial = 0  # the index of the initial state
-        self.steps: list[tuple[str, tuple[Any, ...]]] = []
+        self.steps: list[tuple[str, tuple[Any, ...], tuple[int, ...]]] = []  # each with its choices
         self.is_violated = False
 
     def start_with_log(self, sid: int, *, is_longer: bool) -> None:
@@ -88,7 +89,7 @@ class Run:
                 return
         raise _RunEnded
 
-    def try_take(self, name: str, *arguments: Any) -> bool:
+    def try_take(self, name: str, *arguments: Any, choices: tuple[int, ...] = ()) -> bool:
         """Take a step if it is enabled, and return whether it was."""
         transition = model.transitions[name]
         # The model rules out some faults by their domain, and not by a guard.
@@ -96,23 +97,23 @@ class Run:
             each.arguments != arguments for each in transition.instantiate(self.scope)
         ):
             return False
-        if not try_step(transition.function, self._state, *arguments):
+        if not try_step(transition.function, self._state, *arguments, choices=choices):
             return False
-        self.steps.append((name, arguments))
+        self.steps.append((name, arguments, choices))
         if not all(each.function(self._state, *each.arguments) for each in self._conditions):
             self.is_violated = True
             raise _RunEnded
         return True
 
-    def take(self, name: str, *arguments: Any) -> None:
-        if not self.try_take(name, *arguments):
+    def take(self, name: str, *arguments: Any, choices: tuple[int, ...] = ()) -> None:
+        if not self.try_take(name, *arguments, choices=choices):
             raise _RunEnded
 
     def iterate_states(self) -> Iterator[State]:
         """Repeat the run and yield its states. Each is valid only until the next is requested."""
         yield (state := self._starts[self.initial].build_state(self.scope))
-        for name, arguments in self.steps:
-            try_step(model.transitions[name].function, state, *arguments)
+        for name, arguments, choices in self.steps:
+            try_step(model.transitions[name].function, state, *arguments, choices=choices)
             yield state
 
     def elect(self, supporters: Sids) -> int:
@@ -219,7 +220,8 @@ def _crash_after_epoch(run: Run, quorums: Quorums) -> None:
 def _crash_in_snapshot(run: Run, quorums: Quorums) -> None:
     _sync_lagging_successor(run, quorums, Sync.ACK_NEWLEADER)
     run.lose_leader(quorums.leader, quorums.shared)
-    run.take("crash_in_snapshot", quorums.successor, quorums.new)
+    election = (quorums.successor, quorums.new)
+    run.take("crash_during", quorums.successor, "elect", election, choices=DURING_FIRST_WRITE)
     for sid in quorums.new:
         run.try_take("learner_find_no_leader", sid, quorums.successor)
     run.take("restart", quorums.successor)

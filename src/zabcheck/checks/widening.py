@@ -121,11 +121,12 @@ def _replay(
 
 
 def _build_trace(evaluator: Evaluator, run: Run, guarantee: str) -> Trace:
-    """Replay ``run`` in the interpreter, which confirms the violation. Each step makes its first choice."""
+    """Replay ``run`` in the interpreter, which confirms the violation."""
     instances = {(each.name, each.arguments): each for each in evaluator.selection.transitions}
     root = state = evaluator.initial[run.initial]
     path = []
-    for step in run.steps:
-        choices, state = next(evaluator.successors(state, instances[step]))
-        path.append(PathStep(instances[step], choices))
+    for name, arguments, given in run.steps:
+        successors = evaluator.successors(state, instance := instances[name, arguments])
+        choices, state = next(found for found in successors if found[0][: len(given)] == given)
+        path.append(PathStep(instance, choices))
     return build_counterexample(evaluator, model.properties[guarantee], root, path)

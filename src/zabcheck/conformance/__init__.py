@@ -7,7 +7,8 @@ step after which the implementation differs from the model. Three independent ha
 - `apache` drives Apache ZooKeeper JVMs through the Java debugger.
 - `recipes` drives kazoo clients against a live ensemble.
 
-`expansion` turns a run with coarse steps into one that the `apache` harness can replay.
+`expansion` turns a run with coarse steps into one that the `apache` harness can replay, and
+`replayable_steps` says which choices and interruptions that harness can make.
 `builds` uses the `apache` harness to test a ZooKeeper build for known bugs.
 
 May import ``checker``, ``model``, ``formats``, ``traces``, ``implementation``, kazoo and platformdirs.

@@ -18,6 +18,13 @@ from zabcheck.checker.dsl.values import render
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.conformance.replayable_steps import (
+    INTERRUPTIONS,
+    REPLAYABLE_INTERRUPTIONS,
+    has_replayable_choices,
+    is_replayable,
+    list_replayable,
+)
 from zabcheck.conformance.result import Expansion
 from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role
@@ -75,8 +82,15 @@ def expand_run(
     that, so no client would be told of the write that is lost.
 
     Raises:
-        UsageError: no such run was found.
+        UsageError: the harness cannot interrupt one of the steps, or no such run was found.
     """
+    for number, (step, state) in enumerate(zip(path, states, strict=False), 1):
+        if step.instance.name in INTERRUPTIONS and not is_replayable(evaluator, state, step):
+            raise UsageError(
+                f"step {number}, {step.instance}, cannot be replayed on Apache ZooKeeper, "
+                f"where the only interruptions are {REPLAYABLE_INTERRUPTIONS}",
+                hint="omit --on and --jars",
+            )
     scope, reasons = evaluator.scope, []
     for options in _list_fine_options(scope):
         search = _FineAlignment(evaluator, options, path, states, adds_replies=adds_replies)
@@ -173,13 +187,20 @@ class _FineAlignment(Alignment):
         self._hides_election = "election" in options
         super().__init__([observe_state(coarse, s, hides_election=self._hides_election) for s in states])
         self.fine = _build_evaluator(coarse, options) if options else coarse
-        self._instances = {(i.name, i.arguments): i for i in self.fine.selection.transitions}
+        instances = filter(has_replayable_choices, self.fine.selection.transitions)
+        self._instances = {(each.name, each.arguments): each for each in instances}
 
     def observe(self, state: State) -> Observation:
         return observe_state(self.fine, state, hides_election=self._hides_election)
 
     def list_counterparts(self, run: AlignedRun) -> Iterator[Segment]:
         step = self._path[run.position]
+        if self._hides_election and step.instance.name == "crash_during":
+            # The leader crashes at the end of its election, which is another step in each kind of election.
+            for (name, arguments), each in self._instances.items():
+                if name == "crash_during" and arguments[0] == step.instance.arguments[0]:
+                    yield from self._take(run.state, each)
+            return
         if not (instance := self._instances.get((step.instance.name, step.instance.arguments))):
             return
         if self._adds_replies and instance.name == "crash":
@@ -208,16 +229,9 @@ class _FineAlignment(Alignment):
         return [(*segment, *self._run_until_idle(segment[-1][1], threads)) for segment in segments]
 
     def _extend(self, start: State, segment: Segment, instance: Instance) -> list[Segment]:
-        """Return ``segment``, which begins in ``start``, followed by each enabled step of ``instance``.
-
-        In one step, a real leader syncs all learners from its on-disk log or none, so the choices must be equal.
-        """
-        successors = self.fine.successors(segment[-1][1] if segment else start, instance)
-        return [
-            (*segment, (PathStep(instance, choices), after))
-            for choices, after in successors
-            if len(set(choices)) <= 1
-        ]
+        """Return ``segment``, which begins in ``start``, followed by each replayable step of ``instance``."""
+        state = segment[-1][1] if segment else start
+        return [(*segment, found) for found in list_replayable(self.fine, state, instance)]
 
     def _run_until_idle(self, start: State, keys: Sequence[tuple[str, tuple[int, ...]]]) -> Segment:
         """Take the first enabled step among ``keys`` until none is enabled."""

@@ -5,14 +5,17 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.exploration.query import read_options as read_scope
 from zabcheck.checker.exploration.stored_query import StoredQuery
-from zabcheck.former_names import translate_property
+from zabcheck.checker.result import format_step_name
+from zabcheck.former_names import parse_former_step, translate_property, translate_step
 from zabcheck.option_parsing import as_tuple
 
 if TYPE_CHECKING:
     import pytest
 
     from zabcheck.checker.dsl.model import Model
+    from zabcheck.checker.exploration.query import Query
 
 SIGNATURE = re.compile(r"^Written by zabcheck check --write-test\.$", re.MULTILINE)
 SIGNATURE_UP_TO_0_5 = re.compile(rf"{SIGNATURE.pattern}\n(zabcheck 0\.[1-5]\.|\Z)", re.MULTILINE)
@@ -47,6 +50,16 @@ def read_options(item: pytest.Item, model: Model[Any], options: dict[str, Any]) 
 def read_property(item: pytest.Item, model: Model[Any], name: str) -> str:
     """Return the property of an assertion, with today's name if the test was generated."""
     return translate_property(name, model.properties) if is_generated(item) else name
+
+
+def read_step(item: pytest.Item, query: Query, name: str) -> str:
+    """Return the name of a step of a schedule, in today's form if the test was generated."""
+    if not is_generated(item) or (former := parse_former_step(name)) is None:
+        return name
+    step = translate_step(former, read_scope(query.varied_scope), query.model.transitions)
+    return (
+        name if step == former else format_step_name(step.transition, step.arguments.values(), step.choices)
+    )
 
 
 def _read_docstring(item: pytest.Item) -> str:

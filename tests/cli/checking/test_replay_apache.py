@@ -115,6 +115,7 @@ def replay_run(run, build, folder):
         (runs.lose_snap, "3.9.6"),
         (runs.ack_of_removed_voter, "3.9.6"),
         (runs.weigh_single_voter, "3.9.6"),
+        (runs.former_observer_leads, "3.8.6"),
         (runs.former_observer_leads, "3.9.6"),
     ],
 )
@@ -150,7 +151,6 @@ def test_a_server_with_work_that_the_model_lacks_diverges(tmp_path: Path, monkey
         ),
         (runs.stale_sync_mode, "3.9.6", {DivergenceKind.LAST_PROCESSED_ZXID}),
         (runs.replace_log_file, "3.9.6", {DivergenceKind.LOG_RECORDS}),
-        (runs.former_observer_leads, "3.8.6", {DivergenceKind.WRONG_PACKETS}),
         (runs.close_before_deferred_acks, "3.8.6", {DivergenceKind.BREAKPOINT_NOT_REACHED}),
     ],
 )

@@ -12,7 +12,6 @@ from zabcheck.conformance.apache.deviations import find_deviation
         (runs.observer_misses_reconfig, "3.9.6", "observer_process_inform(4, 3)", "refuses a gap"),
         (runs.stale_sync_mode, "3.9.6", "learner_time_out(3, 1)", "earlier SNAP"),
         (runs.replace_log_file, "3.9.6", "log_thread_write(1)", "replaces one of the same name"),
-        (runs.former_observer_leads, "3.8.7", "leader_process_ackepoch(3, 1)", "former observer"),
         (runs.close_before_deferred_acks, "3.8.7", "learner_continue_sync(1)", "while it acknowledges"),
     ],
 )
@@ -30,7 +29,7 @@ def test_finds_the_step_that_enters_a_deviation(build, release, step, words):
         (runs.lose_snap, "3.9.6"),
         (runs.ack_of_removed_voter, "3.9.6"),
         (runs.observer_misses_reconfig, "3.9.3"),
-        (runs.former_observer_leads, "3.9.6"),
+        (runs.former_observer_leads, "3.8.7"),
         (runs.close_before_deferred_acks, "3.9.6"),
     ],
 )

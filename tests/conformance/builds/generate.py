@@ -150,7 +150,7 @@ def crash_while_overwriting_snapshot(run):
     establish(run, 2, 3)
     run.take("crash(2)", "learner_notice_end(3, 2)")
     run.start_trigger()
-    run.take("crash_in_snapshot(3, (1, 3))", "learner_find_no_leader(1, 3)", "restart(3)")
+    run.take("crash_during(3, elect, (3, (1, 3)))", "learner_find_no_leader(1, 3)", "restart(3)")
 
 
 @schedule(
@@ -294,7 +294,7 @@ def fail_to_log_applied_write(run):
     run.take("leader_process_request(3)")
     run.drain(hold=["log_thread_write(1)"])
     run.start_trigger()
-    run.take("log_write_fail(1)")
+    run.take("fail_during(1, log_thread_write, (1,))")
 
 
 @schedule(
@@ -330,7 +330,8 @@ def interrupt_trunc(run):
 def fail_to_write_accepted_epoch(run):
     """A follower fails to write acceptedEpoch, rejoins the same leader and later restarts."""
     establish(run, 3, 2)
-    run.take("join(1, 3)", "connect(1, 3)", "leader_process_followerinfo(3, 1)", "epoch_write_fail(1, 3)")
+    run.take("join(1, 3)", "connect(1, 3)", "leader_process_followerinfo(3, 1)")
+    run.take("fail_during(1, learner_process_leaderinfo, (1, 3))")
     run.take("leader_notice_end(3, 1)", "join(1, 3)")
     run.drain()
     run.take("crash(1)")

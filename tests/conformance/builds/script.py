@@ -1,6 +1,7 @@
 """Builds a schedule from its key steps, filling in the routine steps by running the model. There is no search."""
 
 from zabcheck.conformance.builds.schedule import READ_STEP, make_evaluator
+from zabcheck.conformance.replayable_steps import list_replayable
 from zabcheck.model.zookeeper.state.messages import Role
 
 # Steps that a script must ask for, like faults.
@@ -45,7 +46,7 @@ class Script:
     def try_take(self, step):
         """Take a step if it is enabled, and return whether it was."""
         if not READ_STEP.fullmatch(step):
-            found = next(self.evaluator.successors(self.states[-1], self._instances[step]), None)
+            found = next(list_replayable(self.evaluator, self.states[-1], self._instances[step]), None)
             if found is None:
                 return False
             self.states.append(found[1])

@@ -6,17 +6,17 @@ import tomllib
 from pathlib import Path
 
 from tests.conformance.suite.stored import SUITES, TRACE_DIR, applies_to
-from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.cli.checking.conform import make_evaluator
 from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
 from zabcheck.conformance.apache.random_runs import ModelRun, _is_reliably_replayable
+from zabcheck.conformance.replayable_steps import get_sync_choices, list_replayable
 
 SCRIPTS = tomllib.loads(Path(__file__).with_name("scripts.toml").read_text(encoding="utf-8"))
 # No script reaches these bounds.
 BOUNDS = {"storage": "fine"} | dict.fromkeys(
     ("transactions", "epochs", "crashes", "partitions", "timeouts", "write_failures"), 20
 )
-# The model's only choice, in `plan_sync`.
+# The choice in `plan_sync`.
 SYNC_SOURCES = {"prefer log": 0, "prefer snapshot": 1}
 
 
@@ -45,7 +45,7 @@ class _Interpreter:
 
     def _try_take(self, step):
         if found := self._find_successor(step):
-            self._path.append(PathStep(self._instances[step], found[0]))
+            self._path.append(found[0])
             self._states.append(found[1])
         return bool(found)
 
@@ -53,8 +53,10 @@ class _Interpreter:
         instance, state = self._instances.get(step), self._states[-1]
         if instance is None or not _is_reliably_replayable(self._evaluator.load_proxy(state), instance):
             return None
-        successors = self._evaluator.successors(state, instance)
-        return next((found for found in successors if set(found[0]) <= {self._choice}), None)
+        successors = list_replayable(self._evaluator, state, instance)
+        return next(
+            (found for found in successors if set(get_sync_choices(found[0])) <= {self._choice}), None
+        )
 
     def _explain_disabled(self, command):
         last = "; ".join(str(step.instance) for step in self._path[-8:])

@@ -12,7 +12,8 @@ The debugger makes some decisions for the servers, so no replay confirms them:
 - For a one-step election, it drops stale votes, sets the round, and cuts links so that the model's candidate can win.
 - It sets log batch sizes, and whether a leader's transaction log is small enough to send.
 
-The harness cannot replay a periodic snapshot or a late ACK.
+The harness cannot replay a periodic snapshot, a stalled handler, or an interrupted step other than the three of
+``conformance.replayable_steps``.
 
 ==================  =======================================================================
 `jdwp`              a minimal Java Debug Wire Protocol client

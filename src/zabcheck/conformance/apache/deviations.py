@@ -37,7 +37,7 @@ class _ServerCopy:
         me = state.servers[sid]
         self.scope, self.role, self.phase, self.sync_mode = me.scope, me.role, me.phase, me.sync_mode
         self.is_learner, self.connected = me.is_learner, me.connected
-        self.to_apply, self.to_acknowledge = len(me.to_apply.value), me.to_acknowledge
+        self.to_acknowledge = me.to_acknowledge
         self.has_buffered = not (me.not_logged.is_empty and me.packets_committed.is_empty)
         self.is_cut_off = me.leader is not None and not state.links[me.leader][sid].is_open
         self.logged = tuple(txn.zxid for txn in me.disk.records)
@@ -99,18 +99,6 @@ def _find_replaced_log_file(steps: Sequence[_ServerStep]) -> Iterator[int]:
             names, is_open = names | {appended[0]}, True
 
 
-def _find_unnumbered_proposal(steps: Sequence[_ServerStep]) -> Iterator[int]:
-    """Follow whether committedLog has a transaction that the server applied as an observer, with zxid 0 or -1."""
-    has_unnumbered = False
-    for index, (before, after, packet) in enumerate(steps):
-        if after.role is Role.DOWN or isinstance(packet, (Trunc, Snap)):
-            has_unnumbered = False
-        elif before.role is after.role is Role.OBSERVING and after.to_apply < before.to_apply:
-            has_unnumbered = not _checks_zxids(after.scope.release)
-        elif has_unnumbered and after.role is Role.LEADING and after.phase is not Phase.DISCOVERY:
-            yield index
-
-
 def _find_failed_acknowledgement(steps: Sequence[_ServerStep]) -> Iterator[int]:
     """Find deferred ACKs on a closed connection. Their exception drops the buffered proposals and commits."""
     for index, (before, after, _) in enumerate(steps):
@@ -129,7 +117,6 @@ FINDERS: dict[str, Callable[[Sequence[_ServerStep]], Iterator[int]]] = {
     "a learner refuses a gap in the zxids": _find_refused_gap,
     "a learner reloads its tree because of an earlier SNAP": _find_stale_sync_mode,
     "a new log file replaces one of the same name": _find_replaced_log_file,
-    "a former observer leads with wrong zxids in committedLog": _find_unnumbered_proposal,
     "a follower notices a closed connection while it acknowledges": _find_failed_acknowledgement,
     "a learner without a log file receives TRUNC": _find_trunc_without_log,
 }

@@ -8,6 +8,12 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.conformance.apache.idle import IDLE_TRANSITIONS
 from zabcheck.conformance.apache.steps import StepExecutor
+from zabcheck.conformance.replayable_steps import (
+    get_sync_choices,
+    has_replayable_choices,
+    is_replayable,
+    list_replayable,
+)
 from zabcheck.model.zookeeper.state.messages import End
 from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
@@ -56,7 +62,7 @@ class ModelRun:
         for step in self.path[end:]:
             if _is_reliably_replayable(self.evaluator.load_proxy(states[-1]), step.instance):
                 after = self.evaluator.take_step(states[-1], step)
-                if after is not None:
+                if after is not None and is_replayable(self.evaluator, states[-1], step):
                     path.append(step)
                     states.append(after)
         return ModelRun(self.evaluator, tuple(path), tuple(states))
@@ -73,7 +79,8 @@ def generate_run(
     # A run keeps one of the two ways to sync a learner that is behind committedLog: the on-disk log, or SNAP.
     excluded_choice = random.choice((0, 1))
     delays_faults = random.random() < DELAYED_FAULTS_PROBABILITY
-    rates = [(instance, random.choice(TRANSITION_RATES)) for instance in evaluator.selection.transitions]
+    instances = filter(has_replayable_choices, evaluator.selection.transitions)
+    rates = [(instance, random.choice(TRANSITION_RATES)) for instance in instances]
     declared = evaluator.model.transitions
     while len(path) < length:
         wants_fault = not delays_faults and random.random() < fault_probability
@@ -84,7 +91,7 @@ def generate_run(
         candidates = _list_replayable_steps(evaluator, states[-1], (instance for instance, _ in race))
         if (
             chosen := next(
-                (chosen for chosen in candidates if excluded_choice not in chosen[0].choices), None
+                (chosen for chosen in candidates if excluded_choice not in get_sync_choices(chosen[0])), None
             )
         ) is None:
             break
@@ -102,9 +109,7 @@ def _list_replayable_steps(
         if hasattr(StepExecutor, instance.name) and _is_reliably_replayable(
             evaluator.load_proxy(state), instance
         ):
-            for choices, after in evaluator.successors(state, instance):
-                if len(set(choices)) <= 1:  # a real leader syncs all learners from its on-disk log or none
-                    yield PathStep(instance, choices), after
+            yield from list_replayable(evaluator, state, instance)
 
 
 def _is_reliably_replayable(state: Any, instance: Instance) -> bool:

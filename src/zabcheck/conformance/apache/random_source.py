@@ -6,7 +6,7 @@ Besides the known deviations, the random traces of ``zabcheck conform`` omit:
   counter;
 - log writes after the connection to the leader closes, which can throw a `NullPointerException` on 3.8;
 - a reconfig whose quorum needs a follower that has just disconnected;
-- failed log writes before a server starts serving;
+- the interrupted steps that `replayable_steps` excludes;
 - vote-by-vote elections with observers or membership changes, and resets of idle election connections;
 - membership changes, by default, on a machine without the address 127.0.0.2, such as macOS.
 """

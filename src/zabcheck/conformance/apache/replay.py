@@ -20,6 +20,7 @@ from zabcheck.conformance.apache.steps import StepExecutor
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.conformance.expansion import expand_run
 from zabcheck.conformance.in_process.ensemble import InProcessEnsemble, get_data_dir
+from zabcheck.conformance.replayable_steps import get_sync_choices
 from zabcheck.conformance.result import ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.errors import ServerError
@@ -105,7 +106,7 @@ def replay_on_apache(
                 break
             try:
                 before = evaluator.load_proxy(states[index])
-                if choices := path[index].choices:  # the model's only choice is in `plan_sync`
+                if choices := get_sync_choices(path[index]):
                     executor.set_sync_source(
                         before, path[index].instance.arguments[0], uses_log=not choices[0]
                     )

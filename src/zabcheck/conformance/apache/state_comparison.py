@@ -197,10 +197,13 @@ def read_outstanding(server: DebuggedServer) -> str:
 
 
 def read_committed_log(server: DebuggedServer) -> str:
-    """Read the zxids of the transactions in ``ZKDatabase.committedLog`` from the JVM, oldest first."""
+    """Read the zxids under which ``ZKDatabase.committedLog`` has its transactions from the JVM, oldest first.
+
+    Before 3.9.4, an observer uses 0, or -1 for those that it buffered while it synchronized. The model has 0 for both.
+    """
     vm = server.vm
     proposals = vm.read_deque(vm.read_field(server.peer, "zkDb.committedLog"))
-    return ", ".join(str(unpack_zxid(vm.read_field(proposal, "request.hdr.zxid"))) for proposal in proposals)
+    return ", ".join(str(unpack_zxid(max(0, vm.read_field(each, "request.zxid")))) for each in proposals)
 
 
 def read_files(folder: Path) -> Files:

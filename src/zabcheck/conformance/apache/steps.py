@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.conformance.apache.election_steps import ElectionSteps
 from zabcheck.conformance.apache.server import StepFailedError
@@ -370,12 +370,12 @@ class StepExecutor(ElectionSteps):
         self._await_votes_in_flight(server)
         self._ensemble.kill(server)
 
-    def crash_in_snapshot(self, leader: int, supporters: tuple[int, ...]) -> None:
+    def crash_during(self, leader: int, step: str, arguments: tuple[Any, ...]) -> None:
         """Let ``leader`` win its election, and kill it once it has opened the file for its snapshot."""
         server = self._servers[leader]
         server.will_lead = server.stops_in_snapshot = True
-        if self._ensemble.scope.election == "coarse":
-            self._run_election(leader, supporters)
+        if step == "elect":
+            self._run_election(*arguments)
         else:
             server.resume_at("decision")
         server.await_hit("snapshot")
@@ -417,7 +417,14 @@ class StepExecutor(ElectionSteps):
         """Reset the connection. The learner notices too, but stays suspended until its own step in the model."""
         self._ensemble.reset(leader, learner)
 
-    def epoch_write_fail(self, learner: int, leader: int) -> None:
+    def fail_during(self, server: int, step: str, arguments: tuple[Any, ...]) -> None:
+        """Fail the first write of one of the two steps that `replayable_steps` allows."""
+        if step == "log_thread_write":
+            self._fail_log_write(server)
+        else:
+            self._fail_epoch_write(*arguments)
+
+    def _fail_epoch_write(self, learner: int, leader: int) -> None:
         """Fail the write of ``acceptedEpoch`` with a directory at its temporary path (``AtomicFileWritingIdiom``)."""
         blocker = get_data_dir(self._ensemble.folder, learner) / "acceptedEpoch.tmp"
         blocker.mkdir()
@@ -425,7 +432,7 @@ class StepExecutor(ElectionSteps):
         self._leave_role(self._servers[learner])
         blocker.rmdir()
 
-    def log_write_fail(self, server: int) -> None:
+    def _fail_log_write(self, server: int) -> None:
         """Make the log thread throw. A learner notices with its next packet or, as here, when its connection closes."""
         self._servers[server].fail_at("log", None, "queued")
         leader = self._before.servers[server].leader

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.conformance.replayable_steps import list_replayable
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.scope import Scope
 
@@ -77,19 +78,21 @@ def make_evaluator(options: Mapping[str, Any], property_name: str) -> Evaluator:
 
 
 def replay_on_model(schedule: Schedule) -> ScheduledRun:
-    """Replay a schedule on the model. A transition with several successors takes the first."""
+    """Replay a schedule on the model. A transition with several successors takes the first that is replayable."""
     evaluator = make_evaluator(schedule.options, schedule.violates)
     instances = {str(instance): instance for instance in evaluator.selection.transitions}
     path, states = list[PathStep](), [evaluator.initial[0]]
     for number, step in enumerate(schedule.steps, 1):
         if READ_STEP.fullmatch(step):
             continue
-        found = next(evaluator.successors(states[-1], instances[step]), None) if step in instances else None
+        found = (
+            next(list_replayable(evaluator, states[-1], instances[step]), None) if step in instances else None
+        )
         if found is None:
             raise UsageError(
                 f"schedule {schedule.bug} ({schedule.variant}): step {number}, {step}, is not enabled in the model",
                 hint="regenerate the schedules with `make rewrite`",
             )
-        path.append(PathStep(instances[step], found[0]))
+        path.append(found[0])
         states.append(found[1])
     return ScheduledRun(evaluator, tuple(path), tuple(states))

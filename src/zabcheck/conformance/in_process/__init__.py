@@ -3,6 +3,9 @@
 The model's transition functions run unchanged, but on servers with real data directories, databases and wire encoding.
 `replay` executes a run on the `ensemble` and compares it with the model after every step.
 
+A fault inside a step prevents the later writes from reaching the files, and a crashed server recovers from what is
+there. For a crash in the middle of TRUNC or of a snapshot, the files are damaged as Apache ZooKeeper would leave them.
+
 In-process servers cannot replay a reconfiguration, ``--election abstract``, ``--late-acks``, or a variant that corrupts
 transactions. A replay can stop early with ``--history 0``, because a server's last zxid can differ from the model's. It
 can also stop early with the bug ``trunc-after-snap``, because the model may apply the write that TRUNC left behind

@@ -31,6 +31,7 @@ from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.events import Event, TxnProposed
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.messages import Link, Mailbox, Notification, Role
+from zabcheck.model.zookeeper.state.writes import WriteFailedError
 from zabcheck.traces import event as events
 from zabcheck.traces.membership.members import build_recorded_ensemble
 
@@ -117,9 +118,15 @@ class InProcessEnsemble(State):
         """Run one protocol handler on a server with a serializing outbox, and trace its effects."""
         process, step, next_to_apply = self.processes[me.sid], me.steps[:1], me.to_apply.head
         was_down = me.role is Role.DOWN
+        savepoint = process.tracer.savepoint()
         if action is threads.write_next and (txn := me.to_log.head) and me.is_leading:
             process.tracer.emit(events.Counted, zxid=events.Hex(pack_zxid(txn.zxid)), sender=me.sid)
-        action(me, SerializingOutbox(self, me.sid))
+        try:
+            action(me, SerializingOutbox(self, me.sid))
+        except WriteFailedError:
+            if action is threads.write_next:
+                process.tracer.roll_back(savepoint)  # a leader counts its own ACK only after the write
+            raise
         if was_down and me.role is not Role.DOWN:
             process.on_started()
         if action is resend_vote:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
+from zabcheck.checker.dsl.primitives import NotEnabled, ScriptedContext, set_step_context
 from zabcheck.checker.dsl.values import render
 from zabcheck.conformance.in_process.ensemble import InProcessEnsemble, get_data_dir
 from zabcheck.conformance.in_process.server import read_stored_state
 from zabcheck.conformance.in_process.writes import to_model_value
+from zabcheck.conformance.replayable_steps import INTERRUPTIONS
 from zabcheck.conformance.result import DiskComparison, ServerReplayResult
 from zabcheck.conformance.startup import prepend_startup
 from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.zookeeper.state.log import Stored
-from zabcheck.model.zookeeper.transitions import replication
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,23 +27,6 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.scope import Scope
 
 
-class _ScriptedContext:
-    """An execution context for transitions that replays recorded choices and collects failed assertions."""
-
-    def __init__(self) -> None:
-        self.choices: list[int] = []
-        self.failed: set[str] = set()
-
-    def choose(self, count: int) -> int:
-        """Return the next recorded choice among ``count`` options, or 0 if none is left."""
-        choice = self.choices.pop(0) if self.choices else 0
-        return min(choice, count - 1)
-
-    def fail(self, name: str) -> None:
-        """Record a failed assertion. The step continues, as it does in the model."""
-        self.failed.add(name)
-
-
 def explain_unsupported(scope: Scope) -> str:
     """Return why the in-process ensemble cannot replay runs of ``scope``; empty if it can."""
     if scope.reconfigurations:
@@ -51,9 +34,7 @@ def explain_unsupported(scope: Scope) -> str:
     if scope.election == "abstract":
         return "the in-process ensemble does not support the abstract election; use `--on apache`"
     if scope.late_acks:
-        return (
-            "a reference server closes a follower's connection before it accepts the next, so no ACK is late"
-        )
+        return "a reference server closes a follower's connection before it accepts the next, so no handler stalls"
     if not scope.switches.logs_what_was_proposed:
         return "the variant corrupts transactions in a way that real servers cannot encode"
     return ""
@@ -65,7 +46,7 @@ def replay_in_process(
     """Execute ``path`` on in-process servers with data in ``folder``, up to the first divergence from ``states``."""
     run = prepend_startup(evaluator, path, states)
     path, states = run.path, run.states
-    context = _ScriptedContext()
+    context = ScriptedContext()
     previous_context = set_step_context(context)
     ensemble: InProcessEnsemble | None = None
     try:
@@ -97,11 +78,14 @@ def replay_in_process(
 
 def _expand_election(ensemble: InProcessEnsemble, instance: Instance) -> str:
     """Run the real election behind an ``elect`` or ``join`` step. Returns a message if another server wins."""
-    if instance.function is replication.elect:
-        leader, supporters = instance.arguments
+    name, arguments = instance.name, instance.arguments
+    if name in INTERRUPTIONS:
+        _, name, arguments = arguments
+    if name == "elect":
+        leader, supporters = arguments
         return "" if ensemble.elect(leader, *supporters) else f"server {leader} was not elected"
-    if instance.function is replication.join:
-        ensemble.join(*instance.arguments)
+    if name == "join":
+        ensemble.join(*arguments)
     return ""
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.in_process.writes import reconstruct_log
-from zabcheck.formats.zxids import unpack_zxid
+from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.implementation.clients.database import Database
 from zabcheck.implementation.disk.log_files import TransactionLog
 from zabcheck.implementation.disk.snapshot_files import list_snapshots, load_newest_snapshot
@@ -15,6 +15,7 @@ from zabcheck.implementation.quorum.persistent_state import PersistentServer
 from zabcheck.model.zookeeper.state.log import History, Stored, make_log
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.storage import Files
+from zabcheck.model.zookeeper.state.writes import Write
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -50,10 +51,16 @@ class FineStorageHistory(FileBackedHistory):
     records_for = History.records_for
     has_logged_all = History.has_logged_all
 
-    def damage_newest_snapshot(self) -> None:
-        """Empty the newest snapshot file, as Apache ZooKeeper does. The reference server itself writes atomically."""
+    def leave_partial(self, write: Write, zxid: Zxid, disk: Stored) -> None:
+        """Leave the files as a crash of Apache ZooKeeper does. The reference server's own writes leave no gap."""
         self.wait()
-        list_snapshots(self.storage.snap_dir)[0][1].write_bytes(b"")
+        if write is Write.SNAPSHOT:
+            dict(list_snapshots(self.storage.snap_dir))[pack_zxid(zxid)].write_bytes(b"")
+        else:
+            records = disk.files.records if disk.files else disk.log
+            self.storage.truncate(pack_zxid(zxid), snapshots=False)
+            self.storage.append(records.txns[records.truncate(zxid).length :])
+        super().leave_partial(write, zxid, disk)
 
 
 class CoarseStorageHistory(FineStorageHistory):
