@@ -1,4 +1,4 @@
-"""A crash can interrupt a new leader's snapshot, after which the server loads the previous one."""
+"""A crash can interrupt a snapshot that overwrites another, after which the server loads the previous one."""
 
 import pytest
 
@@ -31,9 +31,11 @@ def test_each_damaged_snapshot_falls_back_to_the_one_before_it():
     [
         ({}, True),
         ({"release": "3.4.5"}, True),
-        ({"release": "3.4.6"}, False),
+        ({"release": "3.4.6"}, True),
+        ({"release": "3.4.6", "changed": (("learner_replaces_snapshots", True),)}, False),
         ({"release": "fixed"}, False),
-        ({"changed": (("replaces_snapshots", True),)}, False),
+        ({"changed": (("replaces_snapshots", True),)}, True),
+        ({"changed": (("replaces_snapshots", True), ("learner_replaces_snapshots", True))}, False),
         ({"storage": "coarse"}, False),
     ],
 )
@@ -54,7 +56,7 @@ def test_real_files_fall_back_as_the_model_does(tmp_path):
     run.take("crash(2)")
     run.settle(1, 2, 3)
     assert run.list_zxids(3) == (["1.1"], ["1.1"])
-    run.take("crash_in_snapshot(3, ⟨1, 3⟩)", "restart(3)")
+    run.take("crash_during(3, elect, ⟨3, ⟨1, 3⟩⟩)", "restart(3)")
     assert (run.list_zxids(3), run.get_server(3).current_epoch) == (([], []), 1)
     result = replay_in_process(run.stepper.evaluator, run.path, run.states, tmp_path)
     assert (result.difference, result.steps) == ("", len(run.path))

@@ -104,7 +104,7 @@ def test_the_abstract_election_is_inconclusive_if_a_handler_reads_an_erased_fiel
 
 
 def test_a_read_during_start_up_is_inconclusive_too(mutate):
-    mutate(leader.on_ack, "|= {learner}", "|= me.electing | {learner}")
+    mutate(leader.record_newleader_ack, "|= {learner}", "|= me.electing | {learner}")
     result = zabcheck.check("failover", SMALL | {"election": "abstract"}, SAFETY)
     assert (result.verdict, "Server.electing" in result.reason) == ("incomplete", True)
 

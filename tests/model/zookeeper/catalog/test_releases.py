@@ -139,7 +139,12 @@ def test_old_release_violates_the_property_of_its_bug(release: str, prop: str) -
     [
         (
             "EpochFiles",
-            {"write_failures": 1, "grain": "coarse"},
+            # ZOOKEEPER-2354 and failed-write-reuses-epoch would violate the same property.
+            {
+                "write_failures": 1,
+                "grain": "coarse",
+                "changed": (("epoch_marker", True), ("resigns_without_epoch", True)),
+            },
             ("3.4.14", "3.5.5", "3.6.0"),
             ("3.5.8", "3.6.3", "3.7.0"),
         ),  # 2307
@@ -212,6 +217,8 @@ def test_remark_names_the_known_bugs_outside_the_bounds(golden) -> None:
             history=2,
             partitions=1,
             snapshots=1,
+            timeouts=1,
+            late_acks=1,
         )
         == ""
     )

@@ -16,6 +16,7 @@ GOALS = {p.name for p in model.properties.values() if p.kind is PropertyKind.GOA
 
 SCOPES: list[dict[str, Any]] = [
     {},
+    {"grain": "coarse", "discovery": "coarse"},
     {"crashes": 0, "partitions": 1, "grain": "coarse"},
     {"crashes": 0, "timeouts": 1, "grain": "coarse"},
     {"crashes": 0, "write_failures": 1, "grain": "coarse"},
@@ -56,17 +57,15 @@ def test_every_transition_fires() -> None:
     for bounds in SCOPES:
         result = check(model, Scope(release="fixed", **bounds), options)
         fired |= {name for name, coverage in result.transitions.items() if coverage.fired}
-    needs_bug = {"log_write_fail", "orphaned_log_thread_write", "crash_in_snapshot"}
-    assert set(model.transitions) - fired == needs_bug - fired
-    bounds = {"servers": 2, "transactions": 0, "storage": "fine", "crashes": 2, "grain": "coarse"}
-    assert check(model, bounds, options).transitions["crash_in_snapshot"].fired
+    assert set(model.transitions) - fired == {"orphaned_log_thread_write", "resume_former_handler"}
+    result = check(model, {"release": "fixed"}, options, variant="stale-handler-lowers-epoch")
+    assert result.transitions["resume_former_handler"].fired
     result = check(
         model,
         {"release": "fixed", "transactions": 1},
         options,
-        variant=["ZOOKEEPER-4882", "ZOOKEEPER-4712"],
+        variant="ZOOKEEPER-4712",
     )
-    assert result.transitions["log_write_fail"].fired
     assert result.transitions["orphaned_log_thread_write"].fired
 
 
