@@ -1,7 +1,8 @@
 """The protocol logic of one server, without I/O. The checker, reference server and trace validator share it.
 
 A handler takes ``me`` (the `Server` that runs it), an input, and ``out`` (an `Outbox` for messages and events).
-It changes only ``me``. A failed ``require`` means that the handler is not enabled in this state.
+It changes only ``me``. A failed ``require`` means that the handler is not enabled in this state. A durable write can
+raise `WriteFailedError`, which a handler catches only where ZooKeeper does.
 
 The model differs from ZooKeeper in the following ways, besides those in docs/models/zookeeper.md. None affects the two
 guarantees; these assessments are model-labelled. A difference in the election that has no reason here affects only who
@@ -26,8 +27,6 @@ Election:
 
 Discovery and synchronization:
 
-- A leader's consecutive updates to memory and disk are one step if it sends no packet between them. ZooKeeper: a crash
-  can separate them. Harmless: no other server has seen the first update.
 - With coarse storage, a learner that is too far behind always receives SNAP, and a restarted leader can send DIFF in
   place of SNAP. ZooKeeper: the files decide. Harmless: ``--storage fine`` follows ZooKeeper.
 - A SNAP has exactly the transactions before those that the leader forwards. ZooKeeper: the snapshot can also have some
