@@ -72,7 +72,7 @@ RECONFIG_BUGS = (
         switches={"discovers_with_both_quorums": False},
         needs=ONE_RECONFIG
         | {"change": "replace", "discovery": "fine", "start": "serving", "crashes": 2, "epochs": 3},
-        caught_by=("Leadership2",),
+        caught_by=("Leadership2", "EpochReserved"),
         source="Leader.getEpochToPropose, Leader.waitForEpochAck",
         reproduced_on=(*TESTED_RELEASES, "3.8.0"),
     ),

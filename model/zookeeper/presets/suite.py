@@ -89,6 +89,7 @@ _COLD: Bounds = {"start": "cold"}
 _SAFETY: Bounds = {"liveness": "off"}
 _ABSENT: Bounds = {"absent": 1, "rounds": 3}
 _OBSERVER: Bounds = {"servers": 2, "observers": 1}
+_SNAP: Bounds = {**_COARSEST, **_SAFETY, "storage": "fine", "start": "divergent"}
 _LAG = ("CommittedLogCurrent",)
 
 
@@ -121,6 +122,22 @@ _SMALL_SCOPES = (
         | _COLD
         | _NO_CRASH
         | {"storage": "fine", "snapshots": 1, "timeouts": 1, "transactions": 2, "epochs": 3},
+    ),
+    SuiteScope("two crashes, snapshots", _COARSEST | _SAFETY | {"storage": "fine", "crashes": 2}, _LAG),
+    SuiteScope("a rollover, two crashes", _COARSEST | _SAFETY | {"counter": 1, "crashes": 2}),
+    SuiteScope("two servers, unequal logs", _SNAP | {"servers": 2, "crashes": 2}),
+    SuiteScope("a TRUNC after SNAP", _SNAP | {"timeouts": 1, "epochs": 2}),
+    SuiteScope(
+        "a stalled handler",
+        _COARSE | _SAFETY | _COLD | _NO_CRASH | _NO_WRITE | {"late_acks": 1, "timeouts": 1, "epochs": 3},
+    ),
+    SuiteScope(
+        "an addition, discovery",
+        _COARSE | _SAFETY | _reconfig("add") | _NO_WRITE | {"epochs": 3},
+        ("EpochReserved",),
+    ),
+    SuiteScope(
+        "a replacement, two crashes", _COARSE | _SAFETY | _reconfig("replace", 1) | _NO_WRITE | {"crashes": 2}
     ),
     SuiteScope("a late ACK", _COARSEST | _COLD | _NO_CRASH | {"late_acks": 1, "transactions": 2}),
     # In `fixed`, the leader resigns before a follower has to refuse its epoch. Every release relies on that refusal.
@@ -176,7 +193,7 @@ _SMALL_SCOPES = (
 # These are cheap and general. The first starts cold, so that servers that never begin to serve are reported with a
 # run; most others need a serving ensemble for their initial states.
 _EARLY_SCOPES = (
-    SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, base=zookeeper.model),
+    SuiteScope("cold start, snapshots, liveness", {"storage": "fine"}, _LAG, base=zookeeper.model),
     SuiteScope("four servers", _COARSEST | _SAFETY | {"servers": 4, "epochs": 3}),
     SuiteScope("three crashes, no write", _ABSTRACT | _NO_WRITE | {"crashes": 3, "epochs": 5}),
     SuiteScope("a partition", _ABSTRACT | {"partitions": 1}),

@@ -41,6 +41,19 @@ def quorums_intersect(state: State) -> Verdict:
     return True
 
 
+@model.invariant(name="EpochReserved", over=server, needs=NEEDS_RECONFIG, opt_in=True)
+def epoch_reserved(state: State, server: int) -> Verdict:
+    """Check that the latest members cannot choose a leader's epoch again. If they can, harm needs further faults."""
+    me = state.servers[server]
+    if not me.is_leading or me.phase is Phase.DISCOVERY:
+        return True
+    latest = state.changed.latest
+    accepted = frozenset(sid for sid in latest.voters if state.servers[sid].accepted_epoch >= me.epoch)
+    return latest.quorums.contains_quorum(accepted) or because(
+        f"server {server} leads epoch {me.epoch}, which no quorum of configuration {latest.describe()} has accepted"
+    )
+
+
 @model.invariant(name="OnePendingChange", over=server, needs=NEEDS_RECONFIG)
 def one_pending_change(state: State, server: int) -> Verdict:
     """Check that a leader has at most one outstanding reconfig proposal."""
