@@ -9,7 +9,7 @@ GUARD_MESSAGES = {
     "epoch is acceptedEpoch": "server {n} takes part in epoch {e}, which is not its acceptedEpoch",
     "epoch has no leader": "server {n} accepts epoch {e} again, although another server already leads it",
     "leader starts the epoch once": "server {s} starts epoch {e} a second time",
-    "a quorum promised": "server {s} leads epoch {e} without ACKEPOCH from a quorum",
+    "a quorum promised": "server {s} leads epoch {e} without a quorum that wrote acceptedEpoch {e} and sent ACKEPOCH",
     "history comes from the quorum": "server {s} starts epoch {e} with a history that no server in its quorum has",
     "no report has a later currentEpoch": (
         "server {s} starts epoch {e} without the history of a server that has a later currentEpoch"

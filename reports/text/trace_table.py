@@ -63,6 +63,9 @@ def format_trace_table(steps: Sequence[Step], lifecycle: Lifecycle, width: int, 
     has_columns = bool(lifecycle.subject) and room >= _MIN_TEXT_WIDTH
     if has_columns:
         sentences = {0: sentences.get(0, ""), **_narrate_changes(steps, lifecycle)}
+    for number, step in enumerate(steps, 1):  # a change of role alone does not say which fault caused it
+        if step.fault and (words := sanitize_line(step.words)) not in sentences.get(number, ""):
+            sentences[number] = words
     rows = list(_fold_steps(steps, lifecycle, sentences))
     indent = max((len(row.numbers) for row in rows), default=0) + 4
     if has_columns:

@@ -153,14 +153,14 @@ class Effect:
     def _list_acknowledged(self) -> list[Zxid]:
         """Return the zxids of the proposals for which the step sent an ACK."""
         sent = (packet for peer in self.after.links for packet in self.list_sent(peer))
-        epoch_start = Zxid(self.me.promised_epoch, 0)
+        epoch_start = Zxid(self.me.joined_epoch, 0)
         return [packet.zxid for packet in sent if isinstance(packet, Ack) and packet.zxid != epoch_start]
 
     def _describe_newleader_ack(self, written_later: list[Zxid]) -> str:
         committed = (*(txn.zxid for txn in self.after.tree), *self.after.packets_committed)
         if missing := [zxid for zxid in committed if zxid in written_later or not self.me.disk.has(zxid)]:
             return f"acknowledges NEWLEADER without {self.name(*missing)} on disk"
-        return f"acknowledges NEWLEADER for epoch {self.me.promised_epoch}"
+        return f"acknowledges NEWLEADER for epoch {self.me.joined_epoch}"
 
     def describe_missing_write(self, *acknowledged: Zxid) -> str:
         """Return a suffix for an ACK of transactions that are not on disk, or ``""`` if all are."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.model.formatting import format_zxid_list, join_with_and
 from zabcheck.model.transaction import Zxid
 from zabcheck.model.zookeeper.catalog.switches import Sync
+from zabcheck.model.zookeeper.protocol.leader import has_later_configuration, has_later_history
 from zabcheck.model.zookeeper.state.messages import (
     Ack,
     AckEpoch,
@@ -41,8 +42,8 @@ def describe_packet(effect: Effect, sender: int, packet: Packet) -> str:
     """Describe how a server has handled a packet."""
     me = effect.me
     match packet:
-        case FollowerInfo(epoch):
-            return effect.describe(*_list_followerinfo_phrases(effect, sender, epoch))
+        case FollowerInfo():
+            return effect.describe(*_list_followerinfo_phrases(effect, sender, packet))
         case LeaderInfo(epoch) if effect.role_change:
             return effect.describe(f"has accepted epoch {me.promised_epoch}", f"rejects epoch {epoch}")
         case LeaderInfo(epoch):
@@ -50,7 +51,7 @@ def describe_packet(effect: Effect, sender: int, packet: Packet) -> str:
             acceptance = effect.describe_writes() or f"{verb} epoch {epoch}"
             return effect.describe(acceptance, f"sends ACKEPOCH with last zxid {me.tree.zxid}")
         case AckEpoch():
-            return effect.describe(*_list_ackepoch_phrases(effect, sender))
+            return effect.describe(*_list_ackepoch_phrases(effect, sender, packet))
         case Diff():
             contents = _list_synced(effect.state.links[me.sid][sender].value)
             return effect.describe(f"receives {_describe_sync(packet, contents)} from server {sender}")
@@ -82,24 +83,30 @@ def describe_discovery_outcome(effect: Effect, sender: int, packet: Packet) -> s
     return describe_packet(effect, sender, packet) if effect.role_change or is_rejected or starts_sync else ""
 
 
-def _list_followerinfo_phrases(effect: Effect, learner: int, accepted: int) -> tuple[str, ...]:
+def _list_followerinfo_phrases(effect: Effect, learner: int, packet: FollowerInfo) -> Iterator[str]:
     """Describe a leader's response to FOLLOWERINFO."""
     me = effect.me
-    if effect.role_change:
-        return (f"learns that server {learner} has accepted the later epoch {accepted}",)
-    if me.handlers[learner].stage is Stage.ABSENT:
-        return (f"rejects server {learner}, which has a later configuration",)
+    if effect.role_change and packet.epoch > effect.before.promised_epoch:
+        yield f"learns that server {learner} has accepted the later epoch {packet.epoch}"
+        return
+    if has_later_configuration(me, packet):
+        yield f"rejects server {learner}, which has a later configuration"
+        return
     if informed := [sid for sid in me.handlers if LeaderInfo(me.epoch) in effect.list_sent(sid)]:
-        receivers = f"server{'s' * bool(informed[1:])} {join_with_and(informed)}"
-        return effect.describe_writes(), f"sends LEADERINFO for epoch {me.epoch} to {receivers}"
-    return (f"receives FOLLOWERINFO from server {learner}",)
+        yield effect.describe_writes()
+        yield f"sends LEADERINFO for epoch {me.epoch} to server{'s' * bool(informed[1:])} {join_with_and(informed)}"
+    else:
+        yield f"receives FOLLOWERINFO from server {learner}"
+    if me.is_leading and me.handlers[learner].stage is Stage.ABSENT:
+        yield f"disconnects server {learner}"
 
 
-def _list_ackepoch_phrases(effect: Effect, learner: int) -> Iterator[str]:
+def _list_ackepoch_phrases(effect: Effect, learner: int, packet: AckEpoch) -> Iterator[str]:
     """Describe a leader's response to ACKEPOCH: dropping the learner, waiting, or what it sends to each learner."""
     me = effect.me
     if me.handlers[learner].stage is Stage.ABSENT:
-        yield f"rejects server {learner}, which has a more recent history"
+        is_ahead = has_later_history(me, packet.epoch, packet.zxid)
+        yield f"rejects server {learner}" + (", which has a more recent history" if is_ahead else "")
         return
     if effect.before.phase is Phase.DISCOVERY and me.phase is not Phase.DISCOVERY:
         yield f"leads epoch {me.epoch}"
@@ -108,9 +115,9 @@ def _list_ackepoch_phrases(effect: Effect, learner: int) -> Iterator[str]:
         yield f"receives ACKEPOCH from server {learner}"
     for sid in me.handlers:
         sent = effect.list_sent(sid)
-        for index, packet in enumerate(sent):
-            if isinstance(packet, Diff | Trunc | Snap):
-                yield f"sends server {sid} {_describe_sync(packet, _list_synced(sent[index:]))}"
+        for index, first in enumerate(sent):
+            if isinstance(first, Diff | Trunc | Snap):
+                yield f"sends server {sid} {_describe_sync(first, _list_synced(sent[index:]))}"
 
 
 def _list_synced(packets: Iterable[Packet | End]) -> list[Zxid]:

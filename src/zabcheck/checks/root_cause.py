@@ -129,9 +129,12 @@ def _describe_expected_step(baseline: BaselineComparison | None, trace: Trace, n
         return ""
     first = min(number, baseline.parted or number)
     if first > len(baseline.steps):
-        return baseline.instead if first == len(baseline.steps) + 1 else ""
-    description = baseline.steps[first - 1].words
-    return description if description != trace.steps[first - 1].words else ""
+        description = baseline.instead if first == len(baseline.steps) + 1 else ""
+    else:
+        description = baseline.steps[first - 1].words
+    if description in ("", trace.steps[first - 1].words):
+        return ""
+    return description if first == number else f"in step {first}, {description}"
 
 
 def _replay_on_baseline(query: Query, trace: Trace) -> BaselineComparison | None:

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 import zabcheck
+from tests.checker.agreement import needs_core
 from zabcheck.checker.counterexample.builder import build_trace
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model.transaction import Zxid
@@ -14,6 +15,7 @@ from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.protocol import election, threads
 from zabcheck.model.zookeeper.state.messages import Vote
 from zabcheck.model.zookeeper.transitions.election_narration import _explain_preference
+from zabcheck.reports.text.trace_table import format_trace_table
 
 
 @pytest.mark.parametrize(
@@ -55,6 +57,14 @@ def list_untold_writes(steps):
         {"grain": "fine", "release": "3.8.0"},
         {"grain": "coarse", "discovery": "coarse", "release": "fixed"},
         {"grain": "coarse", "election": "abstract", "release": "3.4.0", "write_failures": 1},
+        {
+            "grain": "coarse",
+            "release": "3.9.6",
+            "storage": "fine",
+            "late_acks": 1,
+            "crashes": 2,
+            "write_failures": 2,
+        },
         {"election": "fine", "servers": 1, "release": "fixed"},
     ],
     ids=str,
@@ -84,3 +94,15 @@ def test_an_edit_that_writes_an_epoch_with_a_proposal_is_shown_and_blamed(monkey
     trace = zabcheck.check("failover", {"election": "coarse"}, options, engine="interpreted").counterexample
     assert list_untold_writes(trace.steps) == ([], 2)
     assert trace.followed.reason.endswith("enters epoch 3 before that epoch has a leader")
+
+
+@pytest.mark.slow
+@needs_core
+def test_the_summary_of_a_failed_epoch_write_names_its_faults_and_the_step_that_differs():
+    trace = zabcheck.check("zookeeper", variant="failed-write-reuses-epoch").counterexample
+    table = " ".join(" ".join(format_trace_table(trace.steps, trace.followed, 400, "")).split())
+    faults = {number: step for number, step in enumerate(trace.steps, 1) if step.fault}
+    assert [step.words for step in faults.values() if step.words not in table] == []
+    failure = next(number for number, step in faults.items() if step.transition == "fail_during")
+    assert trace.followed.expected.startswith(f"in step {failure}, ")
+    assert "configuration" not in table
