@@ -351,7 +351,7 @@ def test_other_variants_take_the_bounds_of_the_base_model(preset):
 @pytest.mark.parametrize(
     ("options", "is_ticked"),
     [
-        ("failover --election coarse --discovery coarse", True),
+        ("failover --election coarse --discovery coarse --grain coarse", True),
         ("fle --servers 2 --property ElectionTerminates", False),
     ],
 )
