@@ -8,6 +8,7 @@ import pytest
 
 import zabcheck
 from tests.checker.agreement import needs_core
+from zabcheck import checker
 from zabcheck.checks.search import prepare_query
 from zabcheck.checks.suite import list_arguments, prepare_suite
 from zabcheck.cli.checking import simulate
@@ -84,8 +85,9 @@ def test_the_commands_of_the_suite_repeat_its_searches():
 @pytest.mark.slow
 @needs_core
 class TestFrontEnds:
-    def test_python(self):
-        result = zabcheck.check("failover", SMALL)
+    @pytest.mark.parametrize("check", [zabcheck.check, checker.check], ids=["zabcheck", "checker"])
+    def test_python(self, check):
+        result = check(shipped("failover"), SMALL)
         assert (result.verdict, REMARK in result.remarks) == ("violated", True)
         assert [bug.name for bug in result.known_bugs] == ["trunc-of-committed"]
 
