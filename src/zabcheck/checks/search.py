@@ -118,6 +118,7 @@ def _select_priority_properties(query: Query) -> tuple[str, ...]:
     options = query.options
     if (
         len(query.variants) != 1
+        or query.is_part  # most searches of the suite hold, and would run twice
         or options.properties
         or options.witness
         or options.all_violations

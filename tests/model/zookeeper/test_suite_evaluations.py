@@ -9,7 +9,7 @@ from zabcheck.checks.suite import prepare_suite
 from zabcheck.model.zookeeper.presets.suite import SCOPES
 
 # By scope: its distinct states and evaluations. Update them if a change to the model explains the difference.
-COUNTS = {"one server": (142, 657), "a rollover, threads": (7_967, 3_110), "a late ACK": (63_274, 9_845)}
+COUNTS = {"one server": (187, 746), "a rollover, threads": (7_967, 3_131), "a late ACK": (99_419, 14_845)}
 
 
 @pytest.mark.slow
