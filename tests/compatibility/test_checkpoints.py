@@ -39,24 +39,16 @@ SEARCHES = {
     for release in ("53db6445", "892652c8", "50ce8322", "61f551c8", "05ed105f", RELEASE_0_7)
     for name, search in json.loads((DATA / release / "checkpoints/index.json").read_bytes()).items()
 }
-# Before 0.7.0, the guarantees of Zab's models covered only the latest epoch. The election part has no guarantee.
+# The model of ZooKeeper has changed since 0.7.0. Before that, the guarantees of `zab` covered only the latest epoch.
 STALE = [
     case
     for case, (release, name, _) in SEARCHES.items()
-    if release.name != RELEASE_0_7 and name.startswith(("zab", "zookeeper", "failover", "fle", "compose"))
-    if name != "compose-election"
+    if name.startswith(("zookeeper", "failover", "fle", "compose"))
+    or (name.startswith("zab") and release.name != RELEASE_0_7)
+    if name != "compose-election"  # its model, `fle-voter`, is unchanged
 ]
 # These searches passed in the release that stored them, despite a vacuous property or an undeclared end.
-VACUOUS = {
-    "compose": ["P2"],
-    "compose-election": ["P2"],
-    "failover": ["P2"],
-    "fle": ["LeaderUpToDate"],
-    "zab": ["P2"],
-    "zab-symmetry": ["P1s", "P2"],
-    "zookeeper": ["P2"],
-    "zookeeper-abstract": ["P2"],
-}
+VACUOUS = {"compose-election": ["P2"], "zab": ["P2"], "zab-symmetry": ["P1s", "P2"]}
 DOUBTS = {name: {"verdict": "incomplete", "vacuous": names} for name, names in VACUOUS.items()} | {
     name: {"verdict": "incomplete", "reason": UNDECLARED_END.detail}
     for name in ("network", "network-symmetry")
@@ -109,7 +101,7 @@ def test_a_search_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", STALE)
-def test_a_search_under_a_former_property_is_kept_and_repeated(case):
+def test_a_search_of_a_former_model_is_kept_and_repeated(case):
     search = prepare(case)
     original, limit = Path("search").read_bytes(), "--max-depth 4" if search["limit"] else ""
     command = f"check {search['query']} --workers 1 {limit}"
@@ -131,16 +123,19 @@ def test_a_checkpoint_of_0_7_supplies_its_bounds(name):
     search = prepare(f"{RELEASE_0_7}-{name}")
     model, is_composed = search["query"].split()[0], "--compose" in search["query"]
     _, result = run_json(f"check {model} {'--compose' if is_composed else ''} --resume search")
-    assert f"resumed search at {sum(search['stored_states_by_depth']):,} states" in result["notes"]
-    assert result["states_by_depth"] == search["uninterrupted"]["states_by_depth"]
+    if f"{RELEASE_0_7}-{name}" in STALE:
+        assert "has changed from version 2" in result["notes"][0]
+    else:
+        assert f"resumed search at {sum(search['stored_states_by_depth']):,} states" in result["notes"]
+    assert select_facts(result) == select_facts(run_json(f"check {search['query']}")[1])
 
 
 @pytest.mark.slow
 def test_a_checkpoint_does_not_impose_a_reduction_that_no_longer_applies(monkeypatch):
-    search = prepare(f"{RELEASE_0_7}-failover")
-    assert run_json(f"check {search['query']} --resume search")[1]["reductions"]
+    assert run_json("check failover --servers 2 --max-depth 9 --checkpoint search")[1]["reductions"]
+    assert run_json("check failover --servers 2 --resume search")[1]["reductions"]
     monkeypatch.setattr("zabcheck.model.zookeeper.presets.reductions.is_reducible", lambda scope: False)
-    _, result = run_json(f"check {search['query']} --resume search")
+    _, result = run_json("check failover --servers 2 --resume search")
     assert (result["verdict"], result["vacuous"], result["reductions"]) == ("incomplete", ["P2"], [])
 
 

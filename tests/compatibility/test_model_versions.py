@@ -22,12 +22,6 @@ from zabcheck.model import MODEL_NAMES, RECIPES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
-LATER_TRANSITIONS = (  # than the first records
-    "break_with_late_acks",
-    "leader_process_late_ack",
-    "crash_in_snapshot",
-    "start_slow_snapshot",
-)
 LAST_PATCHES = {"3.4": 14, "3.5": 10, "3.6": 4, "3.7": 2, "3.8": 6, "3.9": 5}  # that the first records know
 RELEASES = [f"{line}.{patch}" for line, last in LAST_PATCHES.items() for patch in range(last + 1)]
 WALKS = {
@@ -96,7 +90,7 @@ def test_the_default_search_matches_the_recorded_version(rewrite, name):
     scope = {"timeouts": 1, "epochs": 2} if name == "zab" else None  # its defaults, which a check would raise
     result = native(model, scope, liveness=False, limits=Limits(depth=40))
     decided = sorted(item for item in verdicts(result).items() if item[1] != "not checked")
-    counts = sorted(item for item in fired(result).items() if item[0] not in LATER_TRANSITIONS or item[1])
+    counts = sorted(fired(result).items())
     compare_with_record(
         rewrite, model, f"{name}: search", hash_text((result.states_by_depth, counts, decided))
     )

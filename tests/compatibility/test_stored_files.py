@@ -235,6 +235,25 @@ def read_facts(text):
     return json.loads(text, object_hook=lambda fields: {key: fields[key] for key in fields.keys() - omitted})
 
 
+CHANGED_TRANSITIONS = {
+    *(
+        "break_with_late_acks",
+        "leader_process_late_ack",
+        "crash_in_snapshot",
+        "log_write_fail",
+        "epoch_write_fail",
+    ),
+    *(
+        "start_slow_snapshot",
+        "stall_handler",
+        "resume_handler",
+        "resume_former_handler",
+        "crash_during",
+        "fail_during",
+    ),
+}
+
+
 def validate_archive(path):
     """Return the exit status and the facts for the stored archive or its unpacked form, and the stored facts."""
     with tarfile.open("collected.tar.gz") as archive:
@@ -244,6 +263,10 @@ def validate_archive(path):
         del stored["properties"][former_name], stored["property_details"][former_name]
     status, output = run(f"validate {path} --json -")
     current = read_facts(output)
+    # The recording shows none of the transitions that the model has gained or lost since.
+    never = [result["coverage"]["transitions"]["never"] for result in (current, stored)]
+    for names in never:
+        names[:] = [name for name in names if name not in CHANGED_TRANSITIONS]
     return status, current, stored
 
 
@@ -262,14 +285,6 @@ def test_archive_gets_the_result_that_the_release_gave(release, path):
         for name in ("P1s", "P2"):
             del result["properties"][name], result["property_details"][name]
         del result["disruptions"][-1]["action"], result["property_details"]["AckDurability"]["needs"]
-    # Added since 0.4.0.
-    for added in (
-        "break_with_late_acks",
-        "leader_process_late_ack",
-        "crash_in_snapshot",
-        "start_slow_snapshot",
-    ):
-        current["coverage"]["transitions"]["never"].remove(added)
     assert select_stored(current, stored) == stored
     assert [len(stored[key]) for key in ("server_reports", "recoveries", "tracks", "notes")] == [3, 3, 6, 0]
 
@@ -281,10 +296,7 @@ def test_archive_with_a_marker_gets_the_result_that_the_release_gave(release, pa
     status, current, stored = validate_archive(path)
     assert json.loads(Path("unpacked/recording/zabcheck-archive.json").read_bytes())["format_version"] == 1
     assert (status, stored["lost_transactions"]["ranges"]) == (1, [["0x100000003", "0x100000003"]])
-    if release in ("50ce8322", "61f551c8"):
-        current["coverage"]["transitions"]["never"].remove("start_slow_snapshot")  # added by 0.6.0
     if release == "50ce8322":
-        current["coverage"]["transitions"]["never"].remove("crash_in_snapshot")  # added by 0.5.0
         # Since 0.5.0, two disks that agree on the end of epoch 1 are evidence of P2 too.
         details = stored["property_details"]["P2"]
         details |= {key: details[key] + 2 for key in ("checked", "comparisons")}

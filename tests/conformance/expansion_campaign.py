@@ -30,6 +30,7 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.conformance.apache.random_runs import generate_run
 from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.conformance.expansion import expand_run
+from zabcheck.conformance.replayable_steps import is_replayable
 from zabcheck.implementation.local.apache import detect_release
 from zabcheck.model.zookeeper.presets.failover import FailoverScope, model
 from zabcheck.model.zookeeper.state.server import Phase
@@ -76,7 +77,9 @@ def check_expansion(coarse, fine):
     )
     assert fine.states[0] in evaluator.initial
     assert replay_path(evaluator, fine.states[0], fine.path) == list(fine.states)
-    assert all(len(set(step.choices)) <= 1 for step in fine.path)
+    assert all(
+        is_replayable(evaluator, state, step) for state, step in zip(fine.states, fine.path, strict=False)
+    )
 
     def list_inputs(path):
         names = {"leader_process_request", *(name for name, t in model.transitions.items() if t.fault)}

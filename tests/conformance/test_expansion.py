@@ -5,8 +5,9 @@ from random import Random
 
 import pytest
 
+from tests.conformance.apache import runs
+from tests.conformance.builds.script import Script
 from tests.conformance.expansion_campaign import (
-    COARSE_ELECTION,
     SCOPES,
     STEPS,
     check_expansion,
@@ -16,6 +17,7 @@ from zabcheck import check
 from zabcheck.checker.counterexample.builder import build_trace
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_trace
 from zabcheck.checker.errors import UsageError
+from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.checks.search import prepare_query
 from zabcheck.conformance.apache.random_runs import generate_run
 from zabcheck.conformance.expansion import expand_run
@@ -42,7 +44,13 @@ def test_random_run_expands_into_a_run_of_the_fine_model(name):
 
 
 def test_restarted_leader_sends_snap_in_place_of_diff():
-    run = generate_run(get_evaluator("3.8.0", **COARSE_ELECTION, discovery="coarse"), Random(2), STEPS)
+    script = Script({"release": "3.8.0", "discovery": "coarse", "grain": "coarse", "crashes": 2}, "P1s")
+    runs.settle_after_each(
+        script, "elect(3, (1, 2, 3))", "leader_process_request(3)", "crash(3)", "restart(3)"
+    )
+    runs.settle_after_each(script, "elect(2, (1, 2))", "join(3, 2)", "crash(2)", "restart(2)")
+    runs.settle_after_each(script, "elect(2, (1, 2))", "join(3, 2)")
+    run = runs.finish(script)
     fine = expand_run(run.evaluator, run.path, run.states)
     check_expansion(run, fine)
     (number,) = fine.expansion.replaced
@@ -50,6 +58,14 @@ def test_restarted_leader_sends_snap_in_place_of_diff():
         f"step {number}, learner_process_diff(3, 2), in its fine step learner_process_snap(3, 2)"
         in fine.step_names
     )
+
+
+@pytest.mark.parametrize("fault", ["crash_during", "fail_during"])
+def test_refuses_an_interruption_that_the_harness_cannot_make(fault):
+    stepper = Stepper(model, model.scope(storage="fine", discovery="coarse", history=0, write_failures=1))
+    taken = stepper.take_step(stepper.initial[0], f"{fault}(3, elect, ⟨3, ⟨2, 3⟩⟩) #1")
+    with pytest.raises(UsageError, match=rf"step 1, {fault}.* cannot be replayed on Apache ZooKeeper"):
+        expand_run(stepper.evaluator, [taken.step], [stepper.initial[0], taken.state])
 
 
 @pytest.mark.long_except("ZOOKEEPER-3911", "uptodate-forgotten")

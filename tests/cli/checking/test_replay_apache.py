@@ -173,10 +173,10 @@ def test_divergence_names_the_step_of_the_coarse_trace(zabcheck, tmp_path: Path,
 @pytest.mark.parametrize(
     ("seed", "rare_transitions"),
     [
-        (1, {"epoch_write_fail", "log_write_fail", "leader_process_reconfig", "adopt_configuration"}),
+        (60, {"fail_during", "leader_process_reconfig", "adopt_configuration"}),
         (471, {"process_notification", "finalize_election", "election_connection_reset"}),
-        (51, {"learner_process_snap", "crash_in_snapshot"}),
-        (94, {"observer_process_inform", "learner_process_trunc", "orphaned_log_thread_write"}),
+        (128, {"learner_process_snap", "crash_during"}),
+        (300, {"observer_process_inform", "learner_process_trunc", "orphaned_log_thread_write"}),
     ],
     ids=["write failures", "elections", "snapshots", "observers and truncation"],
 )

@@ -6,7 +6,7 @@ No trace confirms a decision that the debugger makes for the servers; `zabcheck.
 
 Suites share a file in traces/ if a script takes the same steps in them. Each file lists its releases, and is named
 after the last. For each release and trace that agreed, agreed.csv has a digest of the steps and the compared values.
-reasons.toml says why no trace takes a branch: the release excludes it, the harness cannot replay it (14 branches), or a
+reasons.toml says why no trace takes a branch: the release excludes it, the harness cannot replay it, or a
 bounded search found no witness. `search` repeats those searches, and `power` lists what a suite does not expose. CI
 replays one trace with a DIFF on each pinned release. A replay takes about five CPU seconds. No digest covers the
 harness, so replay every trace after a change to it.
