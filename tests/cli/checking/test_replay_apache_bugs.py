@@ -12,7 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from tests.conformance.apache import runs
 from tests.real.jars import list_tested_builds, require_build
+from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.implementation.local.apache import detect_release
 
 if TYPE_CHECKING:
@@ -66,15 +68,6 @@ ROWS = [
         "learner_notice_end",
     ),
     (
-        "ZOOKEEPER-2307",
-        "--release 3.6.2 --property EpochFiles --write-failures 1",
-        "3.6.2",
-        "3.8.0",
-        # The fixed server repeats the failed write on LEADERINFO. That step changes nothing visible in the model, so
-        # the comparison after it can precede the write, which is complete when ACKEPOCH arrives.
-        r"(learner_process_leaderinfo|leader_process_ackepoch)(?=.*acceptedEpoch is 2, but the model has 1)",
-    ),
-    (
         "ZOOKEEPER-2354",
         "--release 3.6.2 --property EpochFiles --crashes 2",
         "3.6.2, 3.6.3, 3.8.0, 3.9.6",
@@ -114,3 +107,18 @@ def test_only_affected_releases_reproduce_the_bug(
             assert re.search(rf", {diverging_step}\(", servers["difference"])
         else:
             assert servers["agree"] is True, servers["difference"]
+
+
+@pytest.mark.long_except("3.8.6")
+@pytest.mark.parametrize(
+    ("release", "difference"),
+    [("3.6.2", ""), ("3.8.6", "acceptedEpoch is 2, but the model has 1")],
+    ids=["3.6.2", "3.8.6"],
+)
+def test_only_a_fixed_release_repeats_a_failed_epoch_write(
+    release: str, difference: str, tmp_path: Path
+) -> None:
+    """ZOOKEEPER-2307. A search first finds a leader's failed write, which the harness cannot replay."""
+    run = runs.rejoin_after_failed_epoch_write("3.6.2")
+    result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, require_build(release))
+    assert difference in result.difference if difference else result.agrees, result.difference

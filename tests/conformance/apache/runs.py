@@ -98,6 +98,15 @@ def former_observer_leads(release):
     return finish(script)
 
 
+def rejoin_after_failed_epoch_write(release):
+    """Server 1 fails to write acceptedEpoch, and receives the same LEADERINFO again."""
+    script = start(release, write_failures=1)
+    settle_after_each(script, "elect(3, (1, 2, 3))", hold=["learner_process_leaderinfo"])
+    steps = "fail_during(1, learner_process_leaderinfo, (1, 3))", "join(1, 3)"
+    settle_after_each(script, *steps, hold=["learner_process_leaderinfo(2"])
+    return finish(script)
+
+
 def weigh_single_voter(release):
     """A reconfig gives the only voter the weight 1, which a configuration file does not tell from the default."""
     script = start(release, servers=1, observers=1, reconfigurations=1, change="weight")
