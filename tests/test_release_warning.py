@@ -95,7 +95,23 @@ def test_a_refinement_check_warns(capsys, tmp_path):
 
 
 def test_a_full_screen_keeps_the_warning(capsys):
-    assert main(["check", "zookeeper", "--grain", "coarse", "--discovery", "coarse"]) == 0
+    assert (
+        main(
+            [
+                "check",
+                "zookeeper",
+                "--grain",
+                "coarse",
+                "--discovery",
+                "coarse",
+                "--crashes",
+                "0",
+                "--timeouts",
+                "1",
+            ]
+        )
+        == 0
+    )
     printed = " ".join(capsys.readouterr().out.split())
     assert (
         "Warning: with other bounds, known bugs violate both guarantees and can lose a committed" in printed
