@@ -81,9 +81,10 @@ class Tracer:
 
         ``reason`` explains why the server left its role, if it did.
         """
-        if self._is_truncating:  # ZooKeeper reloads its database after TRUNC, and logs the result
-            self._is_truncating = False
+        # ZooKeeper reloads its database after TRUNC, and logs the result, unless a fault has ended its role.
+        if self._is_truncating and me.is_learner:
             self.emit(trace_events.Loaded, zxid=zxid_to_hex(me.disk.zxid))
+        self._is_truncating = False
         if me.membership and self._last_state:
             self._trace_configuration_changes(me)
         before = self._last_state

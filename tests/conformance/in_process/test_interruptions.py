@@ -3,6 +3,7 @@
 import pytest
 
 from tests.model.zookeeper.test_remedies import COARSE, Run
+from zabcheck import validate
 from zabcheck.conformance.in_process.ensemble import get_data_dir
 from zabcheck.conformance.in_process.replay import replay_in_process
 from zabcheck.conformance.in_process.server import FineStorageHistory
@@ -65,6 +66,8 @@ def test_replays_an_interrupted_trunc(variants, step, records, storage, tmp_path
     take(run, step)
     assert replay(run, tmp_path).agrees
     assert read_disk(tmp_path, 3) == (2, 1, records)
+    if not variants:
+        assert not validate(tmp_path).violates("P2")
 
 
 def test_diverges_unless_the_files_are_damaged(tmp_path, monkeypatch):
