@@ -2,9 +2,10 @@
 
 python benchmarks/suite_order.py --results run.jsonl   # keeps each measurement; the same command continues the run
 
-The first search stays first. Each next one is that which rejects the most of the remaining faults, divided by its CPU
-time on the unchanged model. A fault that loses a write, or brings back a discarded one, counts `HARM_WEIGHT` times.
-The searches that reject no further fault follow, the cheapest first. The script ends with the faults that none rejects.
+The first search stays first, and those of generated disks and of refinement stay last. Each next one is that which
+rejects the most of the remaining faults, divided by its CPU time on the unchanged model. A fault that loses a write, or
+brings back a discarded one, counts `HARM_WEIGHT` times. The searches that reject no further fault follow, the cheapest
+first. The script ends with the faults that none rejects.
 
 To save time, a fault is tried only in the searches that turn on the same `FEATURES` as the bounds known to expose it.
 """
@@ -26,6 +27,7 @@ from zabcheck.checker import Limits, Options
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checks import search
 from zabcheck.checks.suite import prepare_suite
+from zabcheck.model import DISKS
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, Bug, Harm
 from zabcheck.model.zookeeper.presets.suite import SCOPES
 
@@ -134,7 +136,10 @@ def main() -> None:
     )
     parser.add_argument("--results", type=Path, required=True, metavar="FILE")
     measurements, faults = Measurements(parser.parse_args().results), list(list_faults())
-    numbers, total = [number for number, scope in enumerate(SCOPES) if not scope.refines], 0.0
+    numbers = [
+        number for number, scope in enumerate(SCOPES) if not scope.refines and scope.base.name != DISKS
+    ]
+    total = 0.0
     while numbers:
         number = choose_next(measurements, numbers, faults) if total else numbers[0]
         rejected = [f for f in measurements.list_possible(number, faults) if measurements.get(number, f)[0]]

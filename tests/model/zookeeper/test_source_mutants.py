@@ -14,6 +14,7 @@ import zabcheck
 from tests.checker.agreement import needs_core
 from zabcheck.checker import Options
 from zabcheck.checks.suite import list_arguments, prepare_suite
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, Harm
 from zabcheck.model.zookeeper.presets import suite
 
 pytestmark = [pytest.mark.slow, needs_core]
@@ -102,3 +103,15 @@ def test_the_suite_fails(name, tmp_path):
             assert "raised AttributeError" in process.stderr
         case 3:
             assert json.loads(process.stdout)["undecided_run"]["steps"]
+
+
+LOSSES = [bug.name for bug in BUGS if bug.harm in (Harm.WRITE_LOST, Harm.FAILED_WRITE_RETURNS)]
+
+
+@pytest.mark.long_except("ZOOKEEPER-3911")
+@pytest.mark.parametrize("bug", LOSSES)
+def test_a_search_of_the_suite_rejects_each_bug_that_breaks_a_guarantee(bug, monkeypatch):
+    monkeypatch.setattr(suite, "WALK_COUNT", 1)
+    result = zabcheck.check(options=Options(workers=1, cache=False), variant=bug)
+    assert "violated" in [scope.verdict for scope in result.suite]
+    assert bug in [each.name for each in result.known_bugs]
