@@ -35,6 +35,10 @@ SETTINGS: tuple[dict[str, Any], ...] = (
     {"start": "serving", "transactions": 2, "window": 1, "grain": "fine"},
     {"start": "serving", "election": "abstract", "timeouts": 1, "transactions": 0, "epochs": 5},
     {"start": "serving", "servers": 2, "observers": 1, "reconfigurations": 1, "transactions": 0},
+    {"start": "cold", "transactions": 2, "timeouts": 1},
+    {"start": "divergent", "history": 2, "window": 1, "timeouts": 1},
+    {"start": "serving", "reconfigurations": 1, "discovery": "coarse"},
+    {"start": "serving", "snapshots": 1, "transactions": 2, "window": 1, "discovery": "coarse"},
 )
 SEARCHES = [faults | setting for setting in SETTINGS for faults in FAULTS]
 
@@ -47,7 +51,8 @@ def search(scope: Scope, seconds: float) -> tuple[Scope, bool]:
     while True:
         result = zabcheck.check("zookeeper", scope, options)
         if (trace := result.counterexample) is None:
-            print(f"  {result.verdict}: {result.distinct_states:,} states, depth {result.depth}", flush=True)
+            extent = f"{result.distinct_states:,} states, depth {result.depth}"
+            print(f"  {result.verdict}: {extent}; {result.reason or 'finished'}", flush=True)
             return scope, True
         names = [bug.name for bug in result.known_bugs]
         print(f"  {trace.property} by {' and '.join(names) or 'an UNKNOWN bug'}")
