@@ -168,8 +168,8 @@ missing() { printf '%s\n' >&2 "error: $$1" "hint: install the build tools, then 
 	"  Debian, Ubuntu: sudo apt-get install build-essential python3-dev python3-venv" \
 	"  Fedora:         sudo dnf install gcc python3-devel" \
 	"  macOS:          xcode-select --install"; exit 1; }; \
-$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-	{ echo "error: $(PYTHON) is not Python 3.11 or later; choose another with make PYTHON=PATH" >&2; exit 1; }; \
+$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' || \
+	{ echo "error: $(PYTHON) is not Python 3.15 or later; choose another with make PYTHON=PATH" >&2; exit 1; }; \
 $(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || missing "$(PYTHON) cannot create a virtual environment"; \
 cc=$${CC:-$$(config CC)}; \
 $$cc -fsyntax-only -include stdio.h -xc /dev/null 2>/dev/null || missing "the C compiler '$$cc' is missing or does not work"; \

@@ -21,8 +21,8 @@ inputs:
     description: Packages or local projects to install for the checked code, one per line
     default: ""
   python-version:
-    description: The version of Python, 3.11 or later
-    default: "3.12"
+    description: The version of Python, 3.15 or later
+    default: "3.15"
   cache:
     description: Whether to keep zabcheck's cache between workflow runs
     default: "true"

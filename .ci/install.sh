@@ -12,7 +12,7 @@ if [ ${#missing[@]} -gt 0 ]; then
     apt-get update -qq
     DEBIAN_FRONTEND=noninteractive apt-get install -qq -y "${missing[@]}"
 fi
-"$PYTHON" -c 'import sys; sys.exit(sys.version_info < (3, 11))' || fail "$PYTHON is older than Python 3.11"
+"$PYTHON" -c 'import sys; sys.exit(sys.version_info < (3, 15))' || fail "$PYTHON is older than Python 3.15"
 "$PYTHON" --version
 gcc --version | head -n 1
 make -s clean

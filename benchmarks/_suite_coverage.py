@@ -182,7 +182,7 @@ def start_tracer() -> coverage.Coverage:
 
     included = [str((PACKAGE / MODEL / file).resolve()) for file in FILES]
     tracer = coverage.Coverage(data_file=None, config_file=False, branch=True, include=included)
-    tracer.set_option("run:core", "ctrace")  # the default of Python 3.14 has no contexts
+    tracer.set_option("run:core", "ctrace")  # the default core has no contexts
     tracer.exclude("if TYPE_CHECKING:")
     tracer.start()
     return tracer

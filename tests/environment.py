@@ -5,7 +5,6 @@ import locale
 import math
 import os
 import sys
-import tarfile
 
 import pytest
 from _pytest.pytester import SysModulesSnapshot
@@ -79,8 +78,6 @@ def isolated_environment(tmp_path_factory, pytestconfig):
         patch.delattr(fcntl, "F_FULLFSYNC", raising=False)  # it is slow, and tests intercept os.fsync
         patch.setenv("XDG_CACHE_HOME", str(tmp_path_factory.mktemp("shared-cache")))
         patch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
-        if hasattr(tarfile, "data_filter"):  # new in Python 3.11.4; 3.12 and 3.13 warn if no filter is chosen
-            patch.setattr(tarfile.TarFile, "extraction_filter", staticmethod(tarfile.data_filter))
         # Otherwise a loaded machine adds progress lines to the stderr that tests compare.
         patch.setattr("zabcheck.reports.tty.progress.LOG_INTERVAL_SECONDS", math.inf)
         patch.setattr("zabcheck.checker.exploration.cross_check.MAX_SECONDS", math.inf)

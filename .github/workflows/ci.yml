@@ -15,7 +15,7 @@ jobs:
       matrix:
         part: [code, sweeps, system]
     runs-on: ubuntu-24.04
-    container: python:3.11-bookworm # as root of a Debian, .ci/run installs what it needs
+    container: python:3.15-trixie # as root of a Debian, .ci/run installs what it needs
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
@@ -28,7 +28,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: make check
       - name: The tutorial
         if: ${{ !cancelled() }}

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 # Opname prefixes of instructions that never continue with the next instruction.
 NO_FALLTHROUGH_OPS = (
     "RETURN_VALUE",
-    "RETURN_CONST",
     "RAISE_VARARGS",
     "RERAISE",
     "JUMP_FORWARD",
@@ -41,7 +40,7 @@ def compute_live_variables(code: CodeType) -> dict[int, frozenset[str]]:
     successors: list[list[int]] = []
     for n, instruction in enumerate(instructions):
         falls_through = n + 1 < len(instructions) and not instruction.opname.startswith(NO_FALLTHROUGH_OPS)
-        jumps = instruction.opcode in dis.hasjrel or instruction.opcode in dis.hasjabs
+        jumps = instruction.opcode in dis.hasjump
         successors.append(
             [*([n + 1] if falls_through else []), *([index_by_offset[instruction.argval]] if jumps else [])]
         )

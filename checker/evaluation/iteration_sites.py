@@ -70,7 +70,7 @@ def _map_parents(source: str) -> dict[Any, Any]:
     """Return the parent of each node of a module's syntax tree."""
     try:
         tree = ast.parse(source)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return {}
     return {child: node for node in ast.walk(tree) for child in ast.iter_child_nodes(node)}
 
@@ -156,7 +156,7 @@ class _Site:
         if (node := self._find_node()) is None:
             return False
         opname = dis.opname[self._frame.f_code.co_code[self._frame.f_lasti]]
-        # Since Python 3.15, a generator expression starts its iteration during the call that creates it.
+        # A generator expression starts its iteration during the call that creates it.
         if opname != "GET_ITER" and not (opname == "CALL" and isinstance(node, ast.GeneratorExp)):
             return isinstance(node, ast.Call) and self._ignores_order(node) and self._is_stored(node.args[0])
         # Depending on the Python version, the instruction spans the loop or its iterable.

@@ -1,5 +1,5 @@
 # Build from the repository root:  docker build -f docs/cluster/Dockerfile -t zabcheck-mpi .
-FROM python:3.11-bookworm
+FROM python:3.15-trixie
 RUN apt-get update && apt-get install -y --no-install-recommends openmpi-bin openssh-server \
     && mkdir -p /run/sshd \
     && echo "StrictModes no" > /etc/ssh/sshd_config.d/mpi.conf \

@@ -1,6 +1,6 @@
 """Generates the look-up pages of the manual from zabcheck's own listings, catalogs and docstrings.
 
-Run `make rewrite` with Python 3.11; later versions lay out ``--help`` differently.
+Run `make rewrite` to write them.
 """
 
 from __future__ import annotations

@@ -38,7 +38,7 @@ OPEN = "/open"
 PASSED = Belief("has passed", FOLDER, "NobodyPassesEarly")
 
 
-def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def meet(me: Id, scope: Scope) -> Generator[Any, Any]:
     """Register, wait for the other clients, pass the barrier and deregister."""
     mine = Child(FOLDER, me)
     while True:
@@ -53,13 +53,13 @@ def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
         yield from surely(Delete(mine))
 
 
-def make(path: Any, *, ephemeral: bool = False) -> Generator[Any, Any, None]:
+def make(path: Any, *, ephemeral: bool = False) -> Generator[Any, Any]:
     """Create a node unless it exists, retrying after a connection loss."""
     with suppress(NodeExists):
         yield from surely(Create(path, ephemeral=ephemeral))
 
 
-def wait_for_all(scope: Scope) -> Generator[Any, Any, None]:
+def wait_for_all(scope: Scope) -> Generator[Any, Any]:
     """Wait until all clients have registered."""
     gate = "as-taught" not in scope.flaws
     while True:

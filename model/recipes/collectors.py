@@ -147,12 +147,12 @@ def count_heartbeats(host: str, scope: Any) -> int:
     return int(scope.heartbeats) if scope.detector == "heartbeat" and is_unreliable else 0
 
 
-def take_part(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
+def take_part(me: Id, scope: Collectors) -> Generator[Any, Any]:
     """Run the first client as the coordinator, and the others as collectors."""
     yield from divide(scope) if me == clients(scope)[0] else collect(me, scope)
 
 
-def divide(scope: Collectors) -> Generator[Any, Any, None]:
+def divide(scope: Collectors) -> Generator[Any, Any]:
     """Assign the sources to the live collectors, and reassign them whenever that set changes."""
     hosts = [f"/{c}" for c in list_collectors(scope)]
     polls = scope.polls or scope.detector == "heartbeat"
@@ -177,11 +177,11 @@ def divide(scope: Collectors) -> Generator[Any, Any, None]:
             yield Rest() if polls else NextEvent()
             for status, version in versions:
                 yield from mark_dead_if_silent(status, version, scope)
-        except (ConnectionLoss, SessionExpired, NoNode):  # NoNode: an ephemeral host node is gone
+        except ConnectionLoss, SessionExpired, NoNode:  # NoNode: an ephemeral host node is gone
             continue
 
 
-def assign(hosts: list[str], there: list[str], scope: Collectors) -> Generator[Any, Any, None]:
+def assign(hosts: list[str], there: list[str], scope: Collectors) -> Generator[Any, Any]:
     """Compute the assignment for the live hosts ``there``, and write the source lists that changed."""
     old = {}
     for host in hosts:
@@ -223,7 +223,7 @@ def rebalance(lists: dict[str, str], sources: str) -> dict[str, str]:
         lists[most] = lists[most][:-1]
 
 
-def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
+def collect(me: Id, scope: Collectors) -> Generator[Any, Any]:
     """Register and collect the assigned sources. After a session expiry, drop all claims and start over."""
     host = f"/{me}"
     while True:
@@ -237,7 +237,7 @@ def collect(me: Id, scope: Collectors) -> Generator[Any, Any, None]:
                 yield Unsay(make_claim(source))
 
 
-def register(host: str, scope: Collectors) -> Generator[Any, Any, None]:
+def register(host: str, scope: Collectors) -> Generator[Any, Any]:
     """Create the host node. It already exists after a lost response or a session expiry."""
     try:
         yield from surely(Create(host, ephemeral=has_ephemeral_hosts(scope)))
@@ -246,7 +246,7 @@ def register(host: str, scope: Collectors) -> Generator[Any, Any, None]:
             raise
 
 
-def join(host: str, scope: Collectors) -> Generator[Any, Any, None]:
+def join(host: str, scope: Collectors) -> Generator[Any, Any]:
     """Create the status node. If an abandoned session still owns it, first wait for its deletion."""
     status = get_status_path(host, scope)
     data = LAST_HEARTBEAT if scope.detector == "heartbeat" and not count_heartbeats(host, scope) else ""
@@ -268,7 +268,7 @@ def join(host: str, scope: Collectors) -> Generator[Any, Any, None]:
             continue
 
 
-def follow(host: str, scope: Collectors) -> Generator[Any, Any, None]:
+def follow(host: str, scope: Collectors) -> Generator[Any, Any]:
     """Watch the host's source list, acquiring added sources and releasing removed ones, and write heartbeats."""
     heartbeats = count_heartbeats(host, scope)
     while True:
@@ -305,7 +305,7 @@ def take(source: str, scope: Collectors) -> Generator[Any, Any, bool]:
             return True
 
 
-def give(source: str, scope: Collectors) -> Generator[Any, Any, None]:
+def give(source: str, scope: Collectors) -> Generator[Any, Any]:
     """Stop collecting a source, and delete its lock node if this session owns it."""
     yield Unsay(make_claim(source))
     if "as-taught" in scope.flaws:

@@ -42,12 +42,12 @@ class Changes(Scope):
     changes: int = option(2, "number of configuration changes to publish", minimum=1)
 
 
-def take_part(me: Id, scope: Changes) -> Generator[Any, Any, None]:
+def take_part(me: Id, scope: Changes) -> Generator[Any, Any]:
     """Run the first client as the publisher, and the others as subscribers."""
     yield from publish(scope) if me == clients(scope)[0] else follow(scope)
 
 
-def publish(scope: Changes) -> Generator[Any, Any, None]:
+def publish(scope: Changes) -> Generator[Any, Any]:
     """Write the values 1, 2, ... Conditional writes prevent a duplicate after a lost response."""
     version = 0
     while version < scope.changes:
@@ -59,11 +59,11 @@ def publish(scope: Changes) -> Generator[Any, Any, None]:
                 version = yield SetData(DATABASE, version + 1, version)
         except BadVersion:
             version += 1
-        except (ConnectionLoss, SessionExpired):
+        except ConnectionLoss, SessionExpired:
             continue
 
 
-def follow(scope: Changes) -> Generator[Any, Any, None]:
+def follow(scope: Changes) -> Generator[Any, Any]:
     """Read and watch the configuration forever, and report each value in use."""
     version = -1
     while True:

@@ -40,7 +40,7 @@ ENTERED = Belief("has entered", FOLDER, "NobodyPassesEarly")
 LEFT = Belief("has left", FOLDER, "LeaveTogether")
 
 
-def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def meet(me: Id, scope: Scope) -> Generator[Any, Any]:
     """Enter and then leave the barrier. A client whose session expires counts as having left."""
     mine = Child(FOLDER, me)
     yield from enter(mine, scope)
@@ -50,7 +50,7 @@ def meet(me: Id, scope: Scope) -> Generator[Any, Any, None]:
     yield Say(LEFT)
 
 
-def enter(mine: Child, scope: Scope) -> Generator[Any, Any, None]:
+def enter(mine: Child, scope: Scope) -> Generator[Any, Any]:
     """Register, and wait until all clients have registered."""
     late = "watches-too-late" in scope.flaws
     while True:
@@ -66,11 +66,11 @@ def enter(mine: Child, scope: Scope) -> Generator[Any, Any, None]:
                 yield Exists(READY, watch=True)
             yield NextEvent()
             late = False
-        except (ConnectionLoss, SessionExpired):  # the watch is lost, and after an expiry the node too
+        except ConnectionLoss, SessionExpired:  # the watch is lost, and after an expiry the node too
             continue
 
 
-def leave(mine: Child) -> Generator[Any, Any, None]:
+def leave(mine: Child) -> Generator[Any, Any]:
     """Deregister, and wait until all clients have deregistered."""
     with suppress(NoNode):
         yield from surely(Delete(mine))

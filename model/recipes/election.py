@@ -48,7 +48,7 @@ EPOCH = "/epoch"
 LEADS = Belief("is the master", MASTER)
 
 
-def serve(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def serve(me: Id, scope: Scope) -> Generator[Any, Any]:
     """Become master, write once to the protected resource, and resign."""
     while True:
         try:
@@ -86,12 +86,12 @@ def is_mine(mine: Any, scope: Scope) -> Generator[Any, Any, bool]:
         if node.data == mine and "does-not-know-itself" not in scope.flaws:
             return True
         yield NextEvent()
-    except (NoNode, ConnectionLoss):
+    except NoNode, ConnectionLoss:
         pass
     return False
 
 
-def resign(mine: Any, scope: Scope) -> Generator[Any, Any, None]:
+def resign(mine: Any, scope: Scope) -> Generator[Any, Any]:
     """Delete ``/master``. After a lost response, retry only if the node still belongs to this client."""
     while True:
         try:

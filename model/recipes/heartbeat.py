@@ -41,7 +41,7 @@ def read_live_status(status: str) -> Generator[Any, Any, Node | None]:
     return node if parse_dead_mark(node) is None else None
 
 
-def mark_dead_if_silent(status: str, version: int, scope: Any) -> Generator[Any, Any, None]:
+def mark_dead_if_silent(status: str, version: int, scope: Any) -> Generator[Any, Any]:
     """Mark a status node as dead, unless it has changed since ``version``."""
     if "trusts-stale-heartbeat" not in scope.flaws:
         with suppress(BadVersion):

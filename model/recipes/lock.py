@@ -48,7 +48,7 @@ FOLDER = "/lock"
 HOLDS = Belief("holds the lock", FOLDER)
 
 
-def lock(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def lock(me: Id, scope: Scope) -> Generator[Any, Any]:
     """Acquire the lock, use the protected resource with a fencing token, and release the lock."""
     mine = yield from acquire(me, scope)
     try:
@@ -112,7 +112,7 @@ def find(path: Child, scope: Scope) -> Generator[Any, Any, Numbered | None]:
 
 def wait_for_turn(
     mine: Numbered, scope: Scope, is_ahead: Callable[[Numbered, Numbered, Any], bool]
-) -> Generator[Any, Any, None]:
+) -> Generator[Any, Any]:
     """Watch the immediate predecessor until no node is ahead of ``mine``."""
     while True:
         try:
@@ -130,7 +130,7 @@ def wait_for_turn(
                 raise
 
 
-def release(mine: Numbered, scope: Scope) -> Generator[Any, Any, None]:
+def release(mine: Numbered, scope: Scope) -> Generator[Any, Any]:
     """Delete the lock node, retrying after a connection loss."""
     while True:
         try:

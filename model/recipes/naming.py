@@ -33,13 +33,13 @@ FOLDER = "/jobs"
 NAMED = Belief("has a name", FOLDER, "UniqueNames")
 
 
-def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any]:
     """Create a sequential node and claim its number. A lost response leaves one number unused."""
     while True:
         try:
             job = yield Create(Child(FOLDER, "job"), sequential=True)
             break
-        except (ConnectionLoss, SessionExpired):
+        except ConnectionLoss, SessionExpired:
             continue
         except NoNode:
             yield from make_folder()
@@ -48,13 +48,13 @@ def name_a_job(_me: Id, scope: Scope) -> Generator[Any, Any, None]:
         yield from tidy_up(job, scope)
 
 
-def make_folder() -> Generator[Any, Any, None]:
+def make_folder() -> Generator[Any, Any]:
     """Recreate the parent node, ignoring failures."""
     with suppress(NodeExists, ConnectionLoss, SessionExpired):
         yield Create(FOLDER)
 
 
-def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any, None]:
+def tidy_up(job: Numbered, scope: Scope) -> Generator[Any, Any]:
     """Delete the job's node. The flaw ``tidies-up`` also deletes the empty parent, like a container node."""
     with suppress(NoNode, NotEmpty, ConnectionLoss, SessionExpired):
         yield Delete(job)

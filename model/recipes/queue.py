@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 SERVED = Belief("has been served", FOLDER, "FirstInFirstOut")
 
 
-def line_up(me: Id, scope: Scope) -> Generator[Any, Any, None]:
+def line_up(me: Id, scope: Scope) -> Generator[Any, Any]:
     """Join the queue, wait to be served, and leave."""
     mine = yield from acquire(me, scope)
     yield Say(SERVED, mine.number)

@@ -43,7 +43,7 @@ def list_writers(scope: Any) -> tuple[Id, ...]:
     return clients(scope)[scope.readers :]
 
 
-def work(me: Id, scope: Readers) -> Generator[Any, Any, None]:
+def work(me: Id, scope: Readers) -> Generator[Any, Any]:
     """Acquire the lock as a reader or writer, use the protected resource, and release the lock."""
     belief = READS if me in list_readers(scope) else WRITES
     mine = yield from acquire(me, scope, belief.text, is_ahead)

@@ -374,39 +374,6 @@ def test_second_signal_ends_a_blocked_process(call, output):
     assert (process.returncode, process.stdout, process.stderr) == (143, output, "")
 
 
-LATE_THREAD = """
-import _thread, atexit, time
-
-begun, start_thread = [], _thread.start_new_thread
-
-def run_late(function, arguments):
-    time.sleep(0.3)
-    begun.append(function)
-    function(*arguments)
-
-_thread.start_new_thread = lambda *call: start_thread(run_late, call)
-atexit.register(lambda: print(len(begun)))  # the first handler to be registered runs last
-
-from zabcheck.checker.exploration import watchdog
-from zabcheck.cli import exit_status
-
-exit_status.CLEANUP_SECONDS = 600
-"""
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "call",
-    ["exit_status.schedule_forced_exit(130)", "with watchdog.enforce_limits(None): watchdog.request_stop()"],
-    ids=["forced exit", "watchdog"],
-)
-def test_thread_of_a_signal_begins_before_the_interpreter_shuts_down(call):
-    """A thread that begins during shutdown crashes early releases of Python 3.11 and 3.12."""
-    command = [sys.executable, "-c", LATE_THREAD + call]
-    process = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=False)
-    assert (process.returncode, process.stdout, process.stderr) == (0, "1\n", "")
-
-
 SIGNALLED_CLIENT = """
 import signal
 

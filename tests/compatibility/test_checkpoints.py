@@ -40,10 +40,11 @@ SEARCHES = {
     for name, search in json.loads((DATA / release / "checkpoints/index.json").read_bytes()).items()
 }
 # The model of ZooKeeper has changed since 0.7.0. Before that, the guarantees of `zab` covered only the latest epoch.
+# The states of kazoo code contain bytecode offsets, and these checkpoints were written with Python 3.11.
 STALE = [
     case
     for case, (release, name, _) in SEARCHES.items()
-    if name.startswith(("zookeeper", "failover", "fle", "compose"))
+    if name.startswith(("zookeeper", "failover", "fle", "compose", "recipe", "kazoo"))
     or (name.startswith("zab") and release.name != RELEASE_0_7)
     if name != "compose-election"  # its model, `fle-voter`, is unchanged
 ]
@@ -64,8 +65,6 @@ def unpack(name, folder, source=CHECKPOINTS):
 def prepare(case):
     """Put a stored checkpoint and the user's files into the working directory, and return its entry in the index."""
     release, name, search = SEARCHES[case]
-    if name.startswith(("recipe", "kazoo")) and sys.version_info[:2] != (3, 11):
-        pytest.skip("these states contain bytecode offsets of Python 3.11")
     for source in release.glob("*.py"):
         shutil.copy(source, ".")
     unpack(name, Path(), release / "checkpoints")
@@ -77,7 +76,6 @@ def select_facts(result):
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases("53db6445-kazoo")
 @pytest.mark.parametrize("case", [case for case in SEARCHES if case not in STALE])
 def test_a_search_keeps_its_states_and_ends_like_an_uninterrupted_one(case):
     search = prepare(case)

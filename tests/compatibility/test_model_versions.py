@@ -7,7 +7,6 @@ import fcntl
 import hashlib
 import json
 import random
-import sys
 from dataclasses import asdict
 from pathlib import Path
 from types import SimpleNamespace
@@ -18,7 +17,7 @@ from tests.checker.agreement import fired, native, needs_core, verdicts
 from zabcheck.checker import Limits, Options
 from zabcheck.checker.dsl.model import LIVENESS_KINDS
 from zabcheck.checker.exploration.problem import Problem
-from zabcheck.model import MODEL_NAMES, RECIPES, shipped
+from zabcheck.model import MODEL_NAMES, shipped
 
 RECORD = Path(__file__).with_name("model_versions.json")
 FAULTS = {"transactions": 2, "crashes": 2, "timeouts": 1, "partitions": 1, "storage": "fine"}
@@ -57,8 +56,6 @@ def hash_text(value):
 
 
 def compare_with_record(rewrite, model, case, digest, path=RECORD):
-    if model.name in RECIPES and sys.version_info[:2] != (3, 11):
-        pytest.skip("the states of a recipe contain bytecode offsets, which are recorded for Python 3.11")
     with path.open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)  # serializes xdist workers
         record = json.load(file)

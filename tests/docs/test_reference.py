@@ -2,7 +2,6 @@
 
 import re
 import runpy
-import sys
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -24,8 +23,6 @@ with pytest.MonkeyPatch.context() as patch:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", generator.GENERATORS)
 def test_page_is_up_to_date(name, monkeypatch, generated):
-    if name == "reference/cli.md" and sys.version_info >= (3, 12):
-        pytest.skip("the page shows the help as argparse lays it out in Python 3.11")
     monkeypatch.setenv("COLUMNS", str(generator.COLUMNS))
     generated(f"docs/{name}", generator.generate_page(name))
 

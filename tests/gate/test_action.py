@@ -91,7 +91,7 @@ def test_passing_gate_writes_reports_and_saves_cache(folder: Path, path: str, tm
     assert read_pip_arguments(tmp_path) == ["install", "--only-binary=z3-solver", str(ROOT)]
     cache = {"path": str(tmp_path / "cache" / "zabcheck"), "key": "zabcheck-Linux-test-0-77-1"}
     assert job.used == [
-        ("actions/setup-python", {"python-version": "3.12"}),
+        ("actions/setup-python", {"python-version": "3.15"}),
         ("actions/cache/restore", {**cache, "restore-keys": "zabcheck-Linux-test-0-\nzabcheck-Linux-\n"}),
         ("actions/cache/save", cache),
     ]

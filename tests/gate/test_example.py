@@ -39,7 +39,7 @@ def test_init_finds_models_and_kazoo_functions_without_running_them():
         "other.py": "from keras import Model\nmodel = Model()\ndef send(client, message): ...",
         "three.py": "def work(client, me, more): ...",
         ".hidden/lock.py": COUNTER,
-        "venv/lib/python3.11/site-packages/lock.py": COUNTER,
+        "venv/lib/python3.15/site-packages/lock.py": COUNTER,
     }
     for name, text in files.items():
         Path("project", name).parent.mkdir(parents=True, exist_ok=True)

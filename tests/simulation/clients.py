@@ -22,7 +22,7 @@ EVENT_XID = -1
 
 @dataclass(eq=False)
 class Operation:
-    connection: "Connection"
+    connection: Connection
     xid: int
     # The position among all requests of the client.
     serial: int
@@ -41,7 +41,7 @@ class Operation:
 
 @dataclass(eq=False)
 class Connection:
-    client: "Client"
+    client: Client
     server: int
     session: int
     start: float

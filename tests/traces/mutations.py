@@ -61,7 +61,6 @@ def unpacked(folder: Path) -> list[Path]:
     """Extract the test recordings into ``folder`` and return their paths, smallest first."""
     for packed in sorted(RECORDINGS.glob("*.tar.gz"), key=lambda p: p.stat().st_size):
         with tarfile.open(packed) as archive:
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.2 has none
             archive.extractall(folder)
     names = [p.name.removesuffix(".tar.gz") for p in RECORDINGS.glob("*.tar.gz")]
     size = {name: (RECORDINGS / f"{name}.tar.gz").stat().st_size for name in names}

@@ -472,9 +472,7 @@ def test_error_has_message_line_and_remedy(golden: Any, fault: str, engine: str)
     if fragment:
         assert fragment in str(error)
     else:
-        message = str(error).removeprefix(f"{error.where}: ")
-        message = message.replace(" and no __dict__ for setting new attributes", "")  # added in Python 3.13
-        golden(message.replace("integer division or modulo by", "division by"))  # as Python 3.14 words it
+        golden(str(error).removeprefix(f"{error.where}: "))
     lines, first = inspect.getsourcelines(add_error)
     marked = {number for number, line in enumerate(lines, first) if "# here" in line}
     if any("or at the operation" in line for line in lines):

@@ -103,13 +103,13 @@ def test_closure_contents_distinguish_tasks() -> None:
     assert [process.resume(task, Answer()).request for task in (one, other)] == ["a", "b"]
 
 
-def endless() -> Generator[Any, Any, None]:
+def endless() -> Generator[Any, Any]:
     count = 0
     while True:
         count += yield count
 
 
-def with_a_file() -> Generator[Any, Any, None]:
+def with_a_file() -> Generator[Any, Any]:
     with open(__file__) as file:  # noqa: PTH123 - the open file is under test
         yield
         file.read()

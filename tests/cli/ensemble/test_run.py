@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import pty
-import re
 import resource
 import select
 import shlex
@@ -177,9 +176,7 @@ def test_rejects_bad_options_without_creating_files(
 def test_rejects_unusable_data_directory(zabcheck, tmp_path: Path, golden_error, golden) -> None:
     (tmp_path / "file").touch()
     for folder in (tmp_path / "file", tmp_path / "file" / "below", tmp_path / ("x" * 300)):
-        outcome = zabcheck("run", "--data", folder)
-        # Since Python 3.13, glob ignores the error, so it first shows on a path inside the folder.
-        golden_error(replace(outcome, err=re.sub(r"x/s1/(zoo\.cfg|data):", "x:", outcome.err)))
+        golden_error(zabcheck("run", "--data", folder))
     outcome = zabcheck("run", "--data", "/proc/nowhere")  # the errno depends on the system
     assert (outcome.status, outcome.out, is_one_error(outcome.err)) == (2, "", True)
     golden(outcome.err.rpartition(": ")[0])

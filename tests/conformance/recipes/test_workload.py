@@ -74,17 +74,17 @@ def test_xids_continue_after_a_reconnection(shared_server: ServerProcess) -> Non
     assert [call.args[2] for call in submit.call_args_list if isinstance(call.args[0], Exists)] == [1, 2]
 
 
-def raises_error(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def raises_error(_me: Any, _scope: Any) -> Generator[Any, Any]:
     yield Create("/a")
     raise ZeroDivisionError("nothing to divide")
 
 
-def yields_invalid_request(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def yields_invalid_request(_me: Any, _scope: Any) -> Generator[Any, Any]:
     yield MySession()
     yield "coffee"
 
 
-def returns_immediately(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def returns_immediately(_me: Any, _scope: Any) -> Generator[Any, Any]:
     yield from ()
 
 
@@ -106,7 +106,7 @@ def test_a_recipe_may_end_at_once(shared_server: ServerProcess, tmp_path: Path) 
     assert run_workload(shared_server, model, tmp_path, 0.1).rounds
 
 
-def uses_without_fencing(_me: Any, _scope: Any) -> Generator[Any, Any, None]:
+def uses_without_fencing(_me: Any, _scope: Any) -> Generator[Any, Any]:
     """Claim the resource and use it without a fencing token. Client c2 has the older token."""
     yield Say(Belief("is here", "/x"), 1 if str(_me) == "c2" else 2)
     yield Create(f"/{_me}")

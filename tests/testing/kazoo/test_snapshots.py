@@ -1,16 +1,10 @@
-"""Detection of changes in snapshots, with and without the version tags of dictionaries."""
+"""Detection of changes in snapshots."""
 
 from collections import OrderedDict
 
 import pytest
 
-from zabcheck.testing.kazoo import snapshots
 from zabcheck.testing.kazoo.snapshots import ClassSnapshot, DictSnapshot, SnapshotSet
-
-
-@pytest.fixture(autouse=True, params=sorted({False, snapshots.HAS_DICT_VERSIONS}))
-def _select_detection(request, monkeypatch):
-    monkeypatch.setattr(snapshots, "HAS_DICT_VERSIONS", request.param)
 
 
 def assert_detects(snapshot, change):

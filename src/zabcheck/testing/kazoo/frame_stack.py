@@ -1,7 +1,7 @@
 """Reads the value stack of a suspended CPython frame: its partly evaluated expressions, such as a ``for`` iterator.
 
 CPython has no API for the stack of a frame that is not a generator's. It is read with ctypes from
-``_PyInterpreterFrame``, whose layout is the same in the versions that `CAN_READ_FRAMES` accepts.
+``_PyInterpreterFrame``, whose layout is known only for the interpreters that `CAN_READ_FRAMES` accepts.
 """
 
 from __future__ import annotations
@@ -24,22 +24,19 @@ if TYPE_CHECKING:
 
 CAN_READ_FRAMES = (
     sys.implementation.name == "cpython"
-    and (3, 11) <= sys.version_info[:2] <= (3, 15)
+    and sys.version_info[:2] == (3, 15)
     and object.__basicsize__ == 16  # 64-bit, and not a free-threaded build
     and not hasattr(sys, "gettotalrefcount")  # not a debug build
 )
-READABLE_INTERPRETERS = "64-bit CPython 3.11 to 3.15, not a debug or free-threaded build"
+READABLE_INTERPRETERS = "64-bit CPython 3.15, not a debug or free-threaded build"
 
-# Since 3.14, the top of the stack is a pointer instead of an index, and the low bits of a slot are tags.
-HAS_STACK_REFERENCES = sys.version_info >= (3, 14)
-
-# Byte offsets of PyFrameObject.f_frame, and of stacktop (or stackpointer) and localsplus in _PyInterpreterFrame.
-F_FRAME, STACKTOP, LOCALSPLUS = 24, 64, 80 if HAS_STACK_REFERENCES else 72
+# Byte offsets of PyFrameObject.f_frame, and of stackpointer and localsplus in _PyInterpreterFrame.
+F_FRAME, STACKPOINTER, LOCALSPLUS = 24, 64, 80
 
 # Py_TAG_BITS, which is also the tag of an unboxed integer.
 TAG_BITS = 3
 
-CALL_OPS = ("PRECALL", "CALL", "CALL_KW", "CALL_FUNCTION_EX")
+CALL_OPS = ("CALL", "CALL_KW", "CALL_FUNCTION_EX")
 
 # Checkpoints store state hashes, which include the first line of each function that a thread refers to or is suspended
 # in. These functions have moved since 53db6445, and keep the lines that they had there.
@@ -120,10 +117,7 @@ def read_stack_at(frame: FrameType, position: Position) -> list[Any]:
     """Return the values on the stack of a frame that is suspended at ``position``."""
     frame_address = _read_word(id(frame) + F_FRAME).value
     slots = frame_address + LOCALSPLUS
-    if HAS_STACK_REFERENCES:
-        top = (_read_word(frame_address + STACKTOP).value - slots) // 8
-    else:
-        top = ctypes.c_int.from_address(frame_address + STACKTOP).value
+    top = (_read_word(frame_address + STACKPOINTER).value - slots) // 8
     if top < 0:  # inside a call to a C function, whose arguments are still on the stack
         top = position.first_slot + position.depth
     return list(map(_read_slot, range(slots + 8 * position.first_slot, slots + 8 * top, 8)))
@@ -147,10 +141,8 @@ def _find_call_operands(code: CodeType, offset: int) -> slice:
     names = {instruction.offset: instruction.opname for instruction in dis.get_instructions(code)}
     if names[offset] not in CALL_OPS:
         return slice(0)
-    after = offsets[offsets.index(offset) + 1 :]
-    if names[offset] == "PRECALL":
-        after = after[[names[one] for one in after].index("CALL") + 1 :]
-    return slice(depths[after[0]] - 1, None)
+    after = offsets[offsets.index(offset) + 1]
+    return slice(depths[after] - 1, None)
 
 
 @cache
@@ -169,13 +161,11 @@ def _compute_stack_depths(code: CodeType) -> tuple[list[int], dict[int, int]]:
         depths[offset] = depth
         instruction = instructions[offset]
         argument = instruction.arg if instruction.opcode >= dis.HAVE_ARGUMENT else None
-        if instruction.opcode in dis.hasjrel or instruction.opcode in dis.hasjabs:
+        if instruction.opcode in dis.hasjump:
             worklist.append(
                 (instruction.argval, depth + dis.stack_effect(instruction.opcode, argument, jump=True))
             )
         if offset in next_offset and not instruction.opname.startswith(NO_FALLTHROUGH_OPS):
             effect = dis.stack_effect(instruction.opcode, argument, jump=False)
-            # Before 3.13, dis omits the value that is sent to a new generator.
-            is_start = instruction.opname == "RETURN_GENERATOR"
-            worklist.append((next_offset[offset], depth + (1 if is_start else effect)))
+            worklist.append((next_offset[offset], depth + effect))
     return offsets, depths

@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
 _hash, _id = hash, id
 
-# The classes whose hashes are the same in every process. Before Python 3.12, that of None is its address.
-_STABLE_TYPES = (Number, range, timedelta, UUID, *([type(None)] if sys.version_info >= (3, 12) else []))
+# The classes whose hashes are the same in every process.
+_STABLE_TYPES = (Number, range, timedelta, UUID, type(None))
 
 # A result of arithmetic that is at least this large is marked in turn. Smaller ones could be used as an index.
 _MIN_MARKED = 2**20

@@ -217,7 +217,7 @@ class _Scanner:
             if self._uses_computed_names and not self._queue:
                 deferred = self._deferred.items()
                 self._mention([name for name, namespaces in deferred if any(map(_is_local, namespaces))])
-        reject_hashes_at_import(snapshot.plain_dict or {} for snapshot in self._namespaces.values())
+        reject_hashes_at_import(snapshot.container for snapshot in self._namespaces.values())
         for snapshot in self.snapshots:
             snapshot.record()
 

@@ -5,13 +5,11 @@ Containers are accessed through the methods of their built-in base class, so tha
 
 from __future__ import annotations
 
-import ctypes
 import gc
-import sys
 from contextlib import suppress
-from itertools import chain, compress, count
-from operator import is_, ne
-from typing import TYPE_CHECKING, Any, TypeGuard
+from itertools import batched, chain
+from operator import is_
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -21,10 +19,6 @@ MISSING: Any = type("Missing", (), {})
 
 # The number of snapshots that are compared in one pass of C code.
 _GROUP_SIZE = 32
-
-# Every change of a dictionary increases its ``ma_version_tag`` (PEP 509). Python 3.12 withdrew that guarantee.
-HAS_DICT_VERSIONS = sys.implementation.name == "cpython" and sys.version_info < (3, 12)
-_VERSION_OFFSET = object.__basicsize__ + ctypes.sizeof(ctypes.c_ssize_t)
 
 
 class Snapshot:
@@ -80,21 +74,19 @@ class DictSnapshot(Snapshot):
 
     def __init__(self, path: str, container: Any, base: Any) -> None:
         super().__init__(path, base.keys(container), base.values(container))
-        self._container, self._base = container, base
-        # The `dict` that alone holds the contents. An OrderedDict keeps its order elsewhere.
-        self.plain_dict = container if base is dict else None
+        self.container, self._base = container, base
 
     def list_keys(self) -> list[Any]:
         return list(self.views[0])
 
     def get(self, key: Any) -> Any:
-        return self._base.get(self._container, key, MISSING)
+        return self._base.get(self.container, key, MISSING)
 
     def put(self, key: Any, value: Any) -> None:
         if value is MISSING:
-            self._base.__delitem__(self._container, key)
+            self._base.__delitem__(self.container, key)
         else:
-            self._base.__setitem__(self._container, key, value)
+            self._base.__setitem__(self.container, key, value)
 
     def _diff(self, old: list[Any], new: list[Any]) -> list[tuple[Any, Any]]:
         """Return the `put` calls that turn the contents ``old`` into ``new``, with the same order of keys."""
@@ -132,7 +124,6 @@ class ClassSnapshot(DictSnapshot):
     def __init__(self, path: str, kind: type) -> None:
         super().__init__(path, vars(kind), type(vars(kind)))
         self._kind = kind
-        (self.plain_dict,) = gc.get_referents(vars(kind))
 
     def put(self, key: Any, value: Any) -> None:
         if value is MISSING:
@@ -188,7 +179,7 @@ class AttributeSnapshot(Snapshot):
     def get(self, key: Any) -> Any:
         try:
             return self._descriptors[key].__get__(self.owner)
-        except (AttributeError, ValueError):  # ValueError: an empty cell
+        except AttributeError, ValueError:  # ValueError: an empty cell
             return MISSING
 
     def put(self, key: Any, value: Any) -> None:
@@ -238,39 +229,13 @@ class _Group:
         )
 
 
-class _VersionedDicts:
-    """Snapshots of dictionaries, each of which is compared only if its version tag has changed."""
-
-    def __init__(self, snapshots: list[DictSnapshot]) -> None:
-        self._snapshots = snapshots
-        self._tags = [ctypes.c_uint64.from_address(id(one.plain_dict) + _VERSION_OFFSET) for one in snapshots]
-        # The latest version at which each dictionary had its recorded contents. No tag is negative.
-        self._clean_versions = [-1] * len(snapshots)
-
-    def list_changed(self) -> list[Snapshot]:
-        versions = [tag.value for tag in self._tags]
-        changed: list[Snapshot] = []
-        for n in compress(count(), map(ne, versions, self._clean_versions)):
-            if self._snapshots[n].has_changed():
-                changed.append(self._snapshots[n])
-            else:
-                self._clean_versions[n] = versions[n]
-        return changed
-
-
-def _is_versioned(snapshot: Snapshot) -> TypeGuard[DictSnapshot]:
-    return HAS_DICT_VERSIONS and isinstance(snapshot, DictSnapshot) and snapshot.plain_dict is not None
-
-
 class SnapshotSet:
     """Finds the changed containers among many. Each replay does so twice, so unchanged groups are skipped."""
 
     def __init__(self, snapshots: list[Snapshot]) -> None:
-        self._dicts = _VersionedDicts(list(filter(_is_versioned, snapshots)))
-        others = [one for one in snapshots if not _is_versioned(one)]
-        self._groups = [_Group(others[n : n + _GROUP_SIZE]) for n in range(0, len(others), _GROUP_SIZE)]
+        self._groups = [_Group(list(group)) for group in batched(snapshots, _GROUP_SIZE, strict=False)]
 
     def list_changed(self) -> list[Snapshot]:
         """Return the snapshots whose containers differ from the recorded contents."""
         suspects = (one for group in self._groups if not group.is_unchanged() for one in group.snapshots)
-        return self._dicts.list_changed() + [snapshot for snapshot in suspects if snapshot.has_changed()]
+        return [snapshot for snapshot in suspects if snapshot.has_changed()]

@@ -44,7 +44,7 @@ class StoreRecorder:
             frame = thread.gr_frame
             while frame is not None:
                 frame.f_trace = self._on_event(frame, "call", None)
-                # Python 3.15 does not trace the code of a suspended greenlet until this setting changes.
+                # Python does not trace the code of a suspended greenlet until this setting changes.
                 frame.f_trace_opcodes = True
                 frame.f_trace_opcodes = False
                 frame = frame.f_back
