@@ -77,7 +77,7 @@ class Mutants:
         edits = [tuple(edit) for name in names for edit in self.edits[name]]
         try:
             codes = {f: _compile_functions(f, tuple(e for e in edits if e[0] == f)) for f in self._files}
-        except (LookupError, SyntaxError):
+        except LookupError, SyntaxError:
             return False
         for file, by_name in codes.items():
             for function in _find_functions(file):

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from io import BufferedIOBase
 from mmap import mmap
-from typing import TypeAlias, TypedDict
+from typing import TypedDict
 
 # Why Core.run, Graph.build or Graph.decide returned. STOP_NONE means that the work is complete.
 STOP_NONE: int
@@ -28,9 +28,9 @@ ROLE_FAIR: int
 ROLE_STRONGLY_FAIR: int
 
 # A state, as one value id per field.
-Ids: TypeAlias = tuple[int, ...]
+type Ids = tuple[int, ...]
 # A search without its frontier and visited set; see csrc/bindings/checkpoint_module.c.
-Dump: TypeAlias = tuple[
+type Dump = tuple[
     list[bytes], int, int, bytes, list[tuple[int, int, int]], int, int, int, list[int], tuple[int, ...]
 ]
 

@@ -6,7 +6,7 @@ import resource
 import threading
 from collections import deque
 from contextlib import suppress
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import count_usable_cpus
 
@@ -15,8 +15,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
 
-T = TypeVar("T")
-R = TypeVar("R")
 
 # Including the calling thread.
 MAX_THREADS = 5
@@ -45,7 +43,7 @@ def choose_thread_count(sources: Iterable[Source]) -> int:
     return count if cap == resource.RLIM_INFINITY else min(count, max(cap // MEMORY_PER_THREAD, 1))
 
 
-def map_in_threads(
+def map_in_threads[T, R](
     run: Callable[[T, Callable[[str], None]], R],
     jobs: Sequence[T],
     on_progress: Callable[[str], None],

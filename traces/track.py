@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from zabcheck.traces.event import Base
-
-E = TypeVar("E", bound="Base")
 
 
 _LOG_TRACK_PATTERN = re.compile(r"s(\d{1,20})/(?:(\d{1,9})/)?log")
@@ -47,7 +45,7 @@ class Track:
     server: int | None = None
     length: int = 0
 
-    def create_event(self, kind: type[E], at: str, **fields: Any) -> E:
+    def create_event[E: Base](self, kind: type[E], at: str, **fields: Any) -> E:
         """Create the track's next event, of class ``kind``, with source location ``at``."""
         fields.setdefault("server", self.server)
         event = kind(track=self.name, seq=self.length, at=at, **fields)

@@ -8,7 +8,7 @@ from copy import copy
 from dataclasses import dataclass
 from functools import cached_property, lru_cache, reduce
 from types import MappingProxyType
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 from zabcheck.checker.dsl.assignments import keeps_references, log_assignment, require_unassigned
 from zabcheck.checker.dsl.primitives import Cell
@@ -21,9 +21,6 @@ from zabcheck.checker.dsl.proxy_classes import (
 )
 from zabcheck.checker.dsl.values import encode_canonical, get_field_names, is_record
 from zabcheck.checker.errors import ContractError, locate_caller
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 # The immutable form of a dict: its (key, value) pairs, in a tuple if their order is part of the state.
 Items = frozenset[tuple[Any, Any]] | tuple[tuple[Any, Any], ...]
@@ -133,7 +130,7 @@ class _EntryAccessor:
         self.cell.apply(_put_field, self.key, name, value)
 
 
-class DictOf(Cell[Items], MutableMapping[K, V]):
+class DictOf[K, V](Cell[Items], MutableMapping[K, V]):
     """A dict with a variable set of keys, in canonical order. An operation on one key does not depend on the others.
 
     Values are immutable, or are records with immutable fields. Records are stored field by field and can be modified

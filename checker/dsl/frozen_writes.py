@@ -21,7 +21,7 @@ def require_no_frozen_write(function: Any, label: str) -> None:
     try:
         lines, first_line = inspect.getsourcelines(code)
         tree = ast.parse(textwrap.dedent("".join(lines)))
-    except (OSError, SyntaxError):
+    except OSError, SyntaxError:
         return
     aliases = {code.co_varnames[0]}
     nodes = [node for node in ast.walk(tree) if isinstance(node, (ast.Assign, ast.Call))]

@@ -11,7 +11,7 @@ import inspect
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import is_dataclass
 from itertools import chain
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.declarations import (
@@ -69,15 +69,12 @@ __all__ = [
     "ViolationContext",
 ]
 
-C = TypeVar("C")  # the scope class
-P = TypeVar("P")  # the scope class of a preset
-F = TypeVar("F", bound="Callable[..., Any]")
 NO_GLOSSARY = Glossary()
 
 DEADLOCK = "Deadlock"  # the name of the property that `Model.final` declares
 
 
-class Model(Generic[C]):
+class Model[C]:
     """A protocol: initial states, transitions and properties over a scope.
 
     If a file defines several models, zabcheck uses the one in the variable ``model``. The file can import the modules
@@ -147,7 +144,7 @@ class Model(Generic[C]):
         self._pass_remarks: Callable[[C, tuple[str, ...]], Iterable[str | Remark | Suggestion]] | None = None
         self._log = DeclarationLog()
 
-    def make_preset(self, name: str, sentence: str, scope: type[P]) -> Model[P]:
+    def make_preset[P](self, name: str, sentence: str, scope: type[P]) -> Model[P]:
         """Return a model with the same transitions and the defaults of ``scope``, a subclass of this model's scope.
 
         Properties and variants that are added to the preset, or replaced in it, do not affect this model. Random walks
@@ -161,7 +158,7 @@ class Model(Generic[C]):
         preset._log = DeclarationLog(self.properties)
         return preset
 
-    def initial(self, function: F) -> F:
+    def initial[F: Callable[..., Any]](self, function: F) -> F:
         """Register the function that maps a scope to the initial state, or to several initial states.
 
         A *record* is a mutable dataclass in the state. ``s.a.x`` reads only the field ``x``, ``s.nodes[1] = Node()``
@@ -174,7 +171,7 @@ class Model(Generic[C]):
         self._initial = self._log.declare_once("@model.initial", function)
         return function
 
-    def varies(self, function: F) -> F:
+    def varies[F: Callable[..., Any]](self, function: F) -> F:
         """Register the function that maps a `random.Random` to scope options by name, for a random walk.
 
         Options that the user sets replace the drawn ones. If the result raises `UsageError`, the walk draws again.
@@ -182,7 +179,7 @@ class Model(Generic[C]):
         self.draw_options = self._log.declare_once("@model.varies", function)
         return function
 
-    def identities(self, function: F) -> F:
+    def identities[F: Callable[..., Any]](self, function: F) -> F:
         """Register a function that maps a scope to one set of `Id` values that ``--symmetry`` may permute.
 
         The limit is 720 permutations: six ids in one set, or fewer in several. A small search can be slower with
@@ -195,7 +192,7 @@ class Model(Generic[C]):
         self._identities.append(function)
         return function
 
-    def called(self, *option_names: str) -> Callable[[F], F]:
+    def called[F: Callable[..., Any]](self, *option_names: str) -> Callable[[F], F]:
         """Register the function that maps a scope to the display name of the system, such as ``ZooKeeper 3.9.4``.
 
         The arguments are the scope options that this name already expresses; reports do not repeat them.
@@ -208,12 +205,12 @@ class Model(Generic[C]):
 
         return self._log.expect_use(register)
 
-    def runs(self, function: F) -> F:
+    def runs[F: Callable[..., Any]](self, function: F) -> F:
         """Register the predicate ``(state, actor)`` that is true while the actor is running. Diagrams use it."""
         self._is_running = self._log.declare_once("@model.runs", function)
         return function
 
-    def follow(
+    def follow[F: Callable[..., Any]](
         self,
         what: str = "",
         *,
@@ -242,7 +239,7 @@ class Model(Generic[C]):
 
         return self._log.expect_use(register)
 
-    def flawless(self, function: F) -> F:
+    def flawless[F: Callable[..., Any]](self, function: F) -> F:
         """Register the function that removes all known bugs from a scope: the baseline for counterexamples.
 
         By default, the baseline is the scope without variants. The first step of a counterexample that is disabled
@@ -252,17 +249,17 @@ class Model(Generic[C]):
         self._remove_bugs = self._log.declare_once("@model.flawless", function)
         return function
 
-    def remarks(self, function: F) -> F:
+    def remarks[F: Callable[..., Any]](self, function: F) -> F:
         """Register the function that maps a scope and the violation, or ``None``, to caveats on the verdict."""
         self._remarks = self._log.declare_once("@model.remarks", function)
         return function
 
-    def pass_remarks(self, function: F) -> F:
+    def pass_remarks[F: Callable[..., Any]](self, function: F) -> F:
         """Register the function that maps a scope and the selected properties (empty for all) to remarks on a pass."""
         self._pass_remarks = self._log.declare_once("@model.pass_remarks", function)
         return function
 
-    def transition(
+    def transition[F: Callable[..., Any]](
         self,
         *,
         over: Callable[[C], Iterable[Any]] | None = None,
@@ -311,7 +308,7 @@ class Model(Generic[C]):
 
         return self._log.expect_use(register)
 
-    def _declare_property(
+    def _declare_property[F: Callable[..., Any]](
         self,
         kind: PropertyKind,
         when: Callable[..., Any] | None = None,
@@ -351,7 +348,7 @@ class Model(Generic[C]):
 
         return self._log.expect_use(register)
 
-    def invariant(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
+    def invariant[F: Callable[..., Any]](self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in every reachable state, for each member of ``over(scope)``.
 
         For speed, the native engine splits ``all(...)``, ``not any(...)``, ``and``, and a loop that returns ``False``
@@ -360,18 +357,18 @@ class Model(Generic[C]):
         """
         return self._declare_property(PropertyKind.INVARIANT, **about)
 
-    def step_property(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
+    def step_property[F: Callable[..., Any]](self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate of ``(before, after)`` that must be true of every step.
 
         The predicate must be true of a step that changes nothing it reads (stuttering).
         """
         return self._declare_property(PropertyKind.STEP, **about)
 
-    def goal(self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
+    def goal[F: Callable[..., Any]](self, **about: Unpack[PropertyOptions[C]]) -> Callable[[F], F]:
         """Register a predicate that must be true in some reachable state (for some member of ``over(scope)``)."""
         return self._declare_property(PropertyKind.GOAL, **about)
 
-    def recoverable(
+    def recoverable[F: Callable[..., Any]](
         self,
         *,
         when: Callable[..., Any] | None = None,
@@ -387,7 +384,7 @@ class Model(Generic[C]):
         """
         return self._declare_property(PropertyKind.RECOVERY, when, spare_bounds, **about)
 
-    def eventually(
+    def eventually[F: Callable[..., Any]](
         self,
         *,
         when: Callable[..., Any] | None = None,
@@ -419,7 +416,7 @@ class Model(Generic[C]):
             PropertyKind.EVENTUALLY, condition, spare_bounds, outlasts_faults=True, **about
         )(goal)
 
-    def refines(
+    def refines[F: Callable[..., Any]](
         self, specification: Model[Any], *, scope: Callable[[C], Any] | None = None
     ) -> Callable[[F], F]:
         """Register a refinement mapping to ``specification``. Only safety is checked, not fairness.
@@ -463,7 +460,7 @@ class Model(Generic[C]):
 
         return self._log.expect_use(register)
 
-    def final(self, function: F) -> F:
+    def final[F: Callable[..., Any]](self, function: F) -> F:
         """Register the predicate that says which states may have no successor. Any other such state is a deadlock."""
         return self._declare_property(PropertyKind.FINAL, name=DEADLOCK)(function)
 
@@ -500,7 +497,7 @@ class Model(Generic[C]):
         self._register(self.properties, declared)
         return assertion
 
-    def constraint(self, function: F) -> F:
+    def constraint[F: Callable[..., Any]](self, function: F) -> F:
         """Register a state constraint: states in which the predicate is false are checked but not expanded.
 
         A constraint is encoded as a self-loop that is the only enabled transition in those states, so its firing count

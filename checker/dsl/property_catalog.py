@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.diagnostics import abbreviate_names
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
-
-V = TypeVar("V")
 
 
 class Entry(NamedTuple):
@@ -57,7 +55,7 @@ class Glossary:
         return next((key for key, label in self.labels.items() if label == name and key in known), name)
 
 
-class LabeledDict(dict[str, V]):
+class LabeledDict[V](dict[str, V]):
     """A dict keyed by property name in which lookups also accept labels."""
 
     def __init__(self, glossary: Glossary, items: Mapping[str, V]) -> None:

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import MutableMapping
 from functools import cache, cached_property
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.values import get_field_names, is_generated_method, is_same_value
 from zabcheck.checker.errors import ContractError, locate_caller
@@ -14,8 +14,6 @@ from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
-
-T = TypeVar("T")
 
 
 class StateProxy:
@@ -47,14 +45,14 @@ def make_field_property(index: Any) -> property:
     )
 
 
-def view_field(record: Any, name: str, function: Callable[..., T], /, *args: Any) -> T:
+def view_field[T](record: Any, name: str, function: Callable[..., T], /, *args: Any) -> T:
     """Return ``function(record.name, *args)``. As with `Cell.view`, the step depends only on that result."""
     if isinstance(record, StateProxy) and (index := record._field_indexes_.get(name)) is not None:
         return record._accessor_.project(index, function, args)  # type: ignore[no-any-return]
     return function(getattr(record, name), *args)
 
 
-def view_item(mapping: Mapping[Any, Any], key: Any, function: Callable[..., T], /, *args: Any) -> T:
+def view_item[T](mapping: Mapping[Any, Any], key: Any, function: Callable[..., T], /, *args: Any) -> T:
     """Return ``function(mapping[key], *args)``, like `view_field`."""
     if isinstance(mapping, StateProxy) and (index := mapping._field_indexes_.get(key)) is not None:
         return mapping._accessor_.project(index, function, args)  # type: ignore[no-any-return]

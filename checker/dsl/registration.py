@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.declarations import Property, PropertyOptions
 from zabcheck.checker.dsl.frozen_writes import require_no_frozen_write
@@ -17,8 +17,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Declaration, Instance, Transition
     from zabcheck.checker.dsl.iterators import Scanned
 
-F = TypeVar("F", bound="Callable[..., Any]")
-
 
 class DeclarationLog:
     """The history of one model's declarations. For a preset, ``original`` is the property table that it copied."""
@@ -30,7 +28,7 @@ class DeclarationLog:
         # file:line of the decorators that were created and not applied to a function.
         self._unapplied: dict[Callable[..., Any], str] = {}
 
-    def declare_once(self, subject: str, function: F) -> F:
+    def declare_once[F: Callable[..., Any]](self, subject: str, function: F) -> F:
         """Return ``function``; raise `ContractError` if it would replace another that was declared as ``subject``."""
         if (first := self._unique.setdefault(subject, function)) != function:
             several = "return or yield all initial states from one function"
@@ -41,7 +39,7 @@ class DeclarationLog:
             )
         return function
 
-    def expect_use(self, register: Callable[[F], F]) -> Callable[[F], F]:
+    def expect_use[F: Callable[..., Any]](self, register: Callable[[F], F]) -> Callable[[F], F]:
         """Return a decorator that calls ``register``, and that `require_all_applied` reports if it is never used."""
 
         def decorate(function: F) -> F:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import _sort_members
 from zabcheck.checker.evaluation.conjunct_images import NoImageError
@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct, OptionLabeler
     from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
     from zabcheck.checker.evaluation.set_members import MemberQuery
-
-T = TypeVar("T")
 
 
 class BranchSelector:
@@ -32,7 +30,7 @@ class BranchSelector:
         # With a labeler: the choices of the latest run.
         self.labeled_choices: LabeledConjunct = ()
 
-    def _take_option(self, options: Sequence[T]) -> T:
+    def _take_option[T](self, options: Sequence[T]) -> T:
         """Return the selected option. Raise `NoImageError` if an image meets other options than it expects."""
         count, labeler = len(options), self._labeler
         if labeler and self._image is not None:

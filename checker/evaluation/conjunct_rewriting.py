@@ -72,7 +72,7 @@ def rewrite_function(function: FunctionType, *, for_sets: bool = False) -> CodeT
         if for_sets:
             _defer_queries(inner)
         compiled = _compile(ast.fix_missing_locations(module), code.co_filename)
-    except (_UnsupportedError, SyntaxError, RecursionError):
+    except _UnsupportedError, SyntaxError, RecursionError:
         return None
     return next(nested for nested in _walk_code(compiled) if nested.co_name == "__inner")
 
@@ -96,7 +96,7 @@ def _index_source(source: str) -> tuple[list[ast.FunctionDef | ast.Lambda], froz
         with warnings.catch_warnings(action="ignore"):
             module = ast.parse(source)
         codes = frozenset(_walk_code(_compile(module, "<model>")))
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return [], frozenset()
     return [node for node in ast.walk(module) if isinstance(node, (ast.FunctionDef, ast.Lambda))], codes
 

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import permutations
 from math import factorial
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 from weakref import WeakKeyDictionary
 
 from zabcheck.checker.dsl.assignments import find_model_frame
@@ -26,7 +26,6 @@ from zabcheck.checker.evaluation.iteration_sites import is_order_independent
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-T = TypeVar("T")
 Path = tuple[Any, ...]
 
 # All orders of a dict are tested if it has at most this many keys.
@@ -56,7 +55,7 @@ class DictOrderError(ContractError):
     path: Path
 
 
-def restart_on_dict_order(run: Callable[[], T], rerun: Callable[[], T] | None = None) -> T:
+def restart_on_dict_order[T](run: Callable[[], T], rerun: Callable[[], T] | None = None) -> T:
     """Call ``run``, which builds its own evaluator, again whenever the order of another dict proves significant.
 
     ``rerun`` replaces it in the repeated calls.
@@ -123,7 +122,7 @@ class UnknownOrder:
         note_sampled_dicts([self.label])
         return 2 * min(size, MAX_ROTATIONS)
 
-    def arrange(self, keys: list[T], *, is_loop: bool = True) -> list[T]:
+    def arrange[T](self, keys: list[T], *, is_loop: bool = True) -> list[T]:
         """Return ``keys`` in the order under test, and log the use unless it is evidently independent of order."""
         if len(keys) < 2 or not iteration_logs:
             return keys

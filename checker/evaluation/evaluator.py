@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.conditions import because, check_result
 from zabcheck.checker.dsl.declarations import Declaration, Instance, Property, PropertyKind, Transition
@@ -41,7 +41,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.selection import Selection
 
-T = TypeVar("T")
 
 # The values of all fields, in the order of StateSchema.fields.
 State = Exact
@@ -296,7 +295,7 @@ def run_transition(
             )
 
 
-def call_model_function(
+def call_model_function[T](
     name: str, function: Callable[[], T], where: str, usage: str = "the function must take the scope"
 ) -> T:
     """Call a model function that is not a transition or property; report a failure as a `ContractError` on ``name``.

@@ -19,7 +19,7 @@ from inspect import getmodule
 from itertools import islice, product, starmap, takewhile
 from traceback import walk_stack
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl import primitives
 from zabcheck.checker.dsl.class_names import is_shipped_module
@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
     from types import CodeType, FrameType
 
-T = TypeVar("T")
 
 # Functions of one iterable that ignore its order. With a key function, ties would be broken by order.
 _REDUCERS = frozenset({"all", "any", "choose", "frozenset", "len", "max", "min", "set", "sorted", "sum"})
@@ -57,7 +56,7 @@ def find_chosen_attribute(frame: FrameType) -> str:
     return _test_site(frame, _Site.find_chosen_attribute)
 
 
-def _test_site(frame: FrameType, test: Callable[[_Site], T]) -> T:
+def _test_site[T](frame: FrameType, test: Callable[[_Site], T]) -> T:
     key = id(frame.f_code), frame.f_lasti, test
     if key not in _results:
         _results[key] = test(_Site(frame)), frame.f_code

@@ -81,7 +81,7 @@ def _call_with_order_test(instance: Instance, states: Sequence[Any], accessors: 
     iteration_logs.append(log)
     try:
         return instance.function(*states, *instance.arguments)
-    except (DictOrderError, KeyboardInterrupt):
+    except DictOrderError, KeyboardInterrupt:
         log.clear()
         raise
     finally:

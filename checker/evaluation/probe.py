@@ -6,7 +6,7 @@ in which the test would pass too.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs
 from zabcheck.checker.dsl.primitives import NotEnabled, preserve_step_records, set_step_context
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.evaluation.state_schema import StateSchema
 
-T = TypeVar("T")
 
 # The option that a run took at each `choose`.
 Choices = tuple[int, ...]
@@ -86,7 +85,7 @@ class Probe:
         self._passed: dict[Any, Any] = {}
         self._passed_count = 0
 
-    def _run_memoized(
+    def _run_memoized[T](
         self, test: Callable[[Instance], T], instance: Instance, states: Sequence[StateAccessor]
     ) -> T:
         """Return ``test(instance)`` for ``states``, or its earlier result for the same reads."""

@@ -10,7 +10,7 @@ selects one of those images, and is abandoned unless the set contains it.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require
 from zabcheck.checker.evaluation.branch_selection import BranchSelector
@@ -31,8 +31,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator
     from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
-
-T = TypeVar("T")
 
 
 class StepSelector(BranchSelector, SelectingContext):
@@ -73,7 +71,7 @@ class StepSelector(BranchSelector, SelectingContext):
     def choose(self, count: int) -> int:
         return self.select(range(count))
 
-    def select(self, options: Iterable[T]) -> T:
+    def select[T](self, options: Iterable[T]) -> T:
         # A step replaces the proxy of a record that it assigns, so a labeler is valid for one choice.
         self._labeler = OptionLabeler(self._proxy) if self._is_labeled else None
         try:

@@ -390,7 +390,7 @@ class StateSchema:
             return value
         try:
             return self._interned[Exact((value,))]
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             if reason := explain_invalid_value(value, self._classes):
                 raise ValueError(reason) from None
         self._interned[Exact((value,))] = value

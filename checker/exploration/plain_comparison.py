@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import traceback
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
 from zabcheck.checker.counterexample.builder import list_chosen
 from zabcheck.checker.dsl.assignments import restore_members
@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.problem import Problem
 
-T = TypeVar("T")
 
 # A transition is first compared on this many combinations of choices, and on all of them only if those differ.
 MAX_RUNS = 32
@@ -132,7 +131,7 @@ class PlainComparison:
         self._runs_left -= 1
         self._calls += 1
 
-    def _allow_copying(self, compare: Callable[[], T]) -> T:
+    def _allow_copying[T](self, compare: Callable[[], T]) -> T:
         """Return ``compare()``, repeated with copies of the shared objects if it finds a difference."""
         try:
             return compare()

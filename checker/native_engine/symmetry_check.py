@@ -379,7 +379,7 @@ def _project(
     """Evaluate a projection that a symmetric model evaluates, without an error, in an image of a reachable state."""
     try:
         return builder.project(index, function, args, value_id)
-    except (CheckerError, MemoryError):
+    except CheckerError, MemoryError:
         raise
     except Exception as error:
         raise _make_view_error(function, f"it raised {type(error).__name__}") from error

@@ -6,12 +6,11 @@ changes. Several small functions need fewer evaluations than one large one, whos
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-T = TypeVar("T")
 Vector = tuple[int, ...]
 
 
@@ -27,7 +26,7 @@ class _LoggedVector:
         return value_id
 
 
-class ReadMemo(Generic[T]):
+class ReadMemo[T]:
     """The concatenated results of functions that access a vector only by single, non-negative indexes."""
 
     def __init__(self, functions: Iterable[Callable[[Vector], Iterable[T]]]) -> None:

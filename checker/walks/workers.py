@@ -11,7 +11,7 @@ import multiprocessing
 import signal
 import warnings
 from contextlib import ExitStack, contextmanager, suppress
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import POLL_INTERVAL
 from zabcheck.child_process import exit_with_parent
@@ -20,11 +20,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from multiprocessing.connection import Connection
 
-T = TypeVar("T")
 _SIGNALS = signal.SIGINT, signal.SIGTERM
 
 
-class Workers(Generic[T]):
+class Workers[T]:
     """The results of ``compute`` for the ``items``. Process k of n takes every n-th item, from the k-th."""
 
     def __init__(self, items: range) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from concurrent.futures import Future, ThreadPoolExecutor
-from typing import TYPE_CHECKING, ParamSpec
+from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.snapshot_files import pick_snapshot_threshold
@@ -15,8 +15,6 @@ if TYPE_CHECKING:
     from zabcheck.implementation.disk.storage import Storage
     from zabcheck.implementation.replication import StateMachine
     from zabcheck.model.transaction import Txn, Zxid
-
-P = ParamSpec("P")
 
 
 class DiskThread:
@@ -36,7 +34,7 @@ class DiskThread:
         self._last_snapshot: Future[None] | None = None
         self._failure: Exception | None = None
 
-    def submit(self, function: Callable[P, None], *args: P.args, **kwargs: P.kwargs) -> Future[None]:
+    def submit[**P](self, function: Callable[P, None], *args: P.args, **kwargs: P.kwargs) -> Future[None]:
         """Schedule ``function`` on the disk thread. The future fails if this or any earlier write fails."""
 
         def job() -> None:

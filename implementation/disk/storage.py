@@ -152,7 +152,7 @@ class Storage:
             limit = int(sum(path.stat().st_size for _, path in newest) * self._snapshot_size_factor)
             size = sum(path.stat().st_size for path in self._log.list_files(peer_zxid - 1)[1:])
             return () if 0 < limit < size else find_sync_records(self._log, peer_zxid, until_zxid)
-        except (OSError, UnreadableError):
+        except OSError, UnreadableError:
             return ()
 
     def is_log_complete_after(self, start_zxid: int) -> bool:

@@ -106,7 +106,7 @@ def _list_entries(jar: Path, *, verify: bool = False) -> list[str]:
         with ZipFile(jar) as archive:
             if not (verify and archive.testzip()):
                 return archive.namelist()
-    except (BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError, ValueError):
+    except BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError, ValueError:
         pass  # zipfile's errors for damaged headers and data
     except OSError as error:
         raise UsageError(f"cannot read {jar}: {error.strerror}") from error

@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 from contextlib import closing, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.election_messages import (
@@ -33,8 +33,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import PeerAddress
     from zabcheck.formats.streams.incremental import IncrementalDecoder
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -164,7 +162,7 @@ async def _read_quorum_handshake(reader: EofAwareReader) -> tuple[int, bytes]:
     return learner.sid, data
 
 
-async def _read_first_message(reader: EofAwareReader, decoder: IncrementalDecoder[T]) -> tuple[T, bytes]:
+async def _read_first_message[T](reader: EofAwareReader, decoder: IncrementalDecoder[T]) -> tuple[T, bytes]:
     """Read until ``decoder`` yields a message; return it with all bytes read so far."""
     data, messages = b"", list[T]()
     while not messages:

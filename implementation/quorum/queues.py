@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict, deque
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import require
 from zabcheck.model.zookeeper.state.log import Queue
@@ -12,10 +12,8 @@ from zabcheck.model.zookeeper.state.proposals import Outstanding, Proposals
 if TYPE_CHECKING:
     from zabcheck.model.transaction import Zxid
 
-T = TypeVar("T")
 
-
-class MutableQueue(Queue[T]):
+class MutableQueue[T](Queue[T]):
     """A `Queue` backed by a deque. A learner that is catching up may queue 100,000 transactions."""
 
     _value: Any

@@ -8,7 +8,7 @@ ensemble's membership, because earlier segments may have been deleted.
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, BinaryIO, TypeVar
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from zabcheck.formats import json_lines
 from zabcheck.traces import jsonl
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.members import RecordedEnsemble
 
-E = TypeVar("E", bound="Base")
 MAX_SEGMENT_BYTES = 1 << 25
 MAX_SEGMENTS = 8
 SEGMENT_NAME = re.compile(r"^events-(\d{8})\.jsonl$")
@@ -123,7 +122,7 @@ class TraceWriter:
             made_by="zabcheck server",
         )
 
-    def emit(self, event_type: type[E], **fields: Any) -> None:
+    def emit[E: Base](self, event_type: type[E], **fields: Any) -> None:
         """Buffer an event of class ``event_type``, adding its track, sequence number, server id and timestamp."""
         track = self._track
         new_event = event_type(

@@ -167,7 +167,7 @@ class ElectionChannel:
         except (DecodeError, TimeoutError) as error:
             self._log_drop(writer, str(error) or f"no handshake within {CONNECT_TIMEOUT:g} seconds")
             messages = []
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             messages = []
         finally:
             self._unidentified.discard(writer)

@@ -128,7 +128,7 @@ class QuorumConnection:
                     await self._writer.drain()
                     await asyncio.sleep(0)
                     self.last_activity = time.monotonic()
-        except (OSError, UsageError):
+        except OSError, UsageError:
             self._writer.transport.abort()
         self._stream_task = None
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.checker import Cell, Channel, Id, SetOf, durable
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
@@ -18,8 +18,6 @@ from zabcheck.model.zab.scope import Scope, epoch, model, server_ids
 
 if TYPE_CHECKING:
     from zabcheck.model.zab.messages import Message
-
-T = TypeVar("T")
 
 
 class Role(Enum):
@@ -51,34 +49,34 @@ NOTHING_COMMITTED = LastCommitted(0, ZERO_ZXID)
 
 
 @dataclass(frozen=True)
-class Received(Generic[T]):
+class Received[T]:
     """A follower's reply as stored by the leader. It is kept after the follower disconnects."""
 
     connected: bool
     content: T
 
 
-def _is_present(received: Received[T] | None) -> bool:
+def _is_present[T](received: Received[T] | None) -> bool:
     """Return whether a follower's reply has arrived."""
     return received is not None
 
 
-def _is_connected(received: Received[T] | None) -> bool:
+def _is_connected[T](received: Received[T] | None) -> bool:
     """Return whether a follower's reply has arrived and the follower is still connected."""
     return received is not None and received.connected
 
 
-def _disconnected(received: Received[T] | None) -> Received[T] | None:
+def _disconnected[T](received: Received[T] | None) -> Received[T] | None:
     """Return the stored reply, marked as coming from a disconnected follower."""
     return None if received is None else Received(connected=False, content=received.content)
 
 
-def _content(received: Received[T] | None) -> T | None:
+def _content[T](received: Received[T] | None) -> T | None:
     """Return the payload of a follower's stored reply, or ``None``."""
     return None if received is None else received.content
 
 
-class FollowerAnswer(Cell[Received[T] | None]):
+class FollowerAnswer[T](Cell[Received[T] | None]):
     """The leader's slot for one follower's reply; ``None`` until the reply arrives.
 
     A reply counts toward a quorum even after its sender disconnects, but only connected followers are sent messages.

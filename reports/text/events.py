@@ -55,7 +55,7 @@ def _to_datetime(wall: float | None) -> datetime | None:
     """Convert a timestamp to a UTC datetime, or ``None`` if it is absent or out of range."""
     try:
         return None if wall is None else datetime.fromtimestamp(wall, UTC)
-    except (ValueError, OverflowError, OSError):
+    except ValueError, OverflowError, OSError:
         return None
 
 

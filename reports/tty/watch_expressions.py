@@ -59,7 +59,7 @@ class WatchExpression:
         )
         try:
             self._tree = ast.parse(re.sub(token_pattern, self._substitute_token, text).strip(), mode="eval")
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             raise UsageError(f"--watch: syntax error in '{text}'", hint=f"use {GRAMMAR}") from None
         nodes = list(ast.walk(self._tree))
         paths = [ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute)]
@@ -96,7 +96,7 @@ class WatchExpression:
         """
         try:
             return self._evaluate_node(self._tree.body, state)
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             return UNKNOWN
         except _UndeterminedError as error:
             value, reason = error.args

@@ -57,7 +57,7 @@ def _describe_definition(file: Path) -> str:
     # The user may be in the middle of editing a model, and would take the built-in one's pass for theirs.
     except OSError as error:
         return f"may define a model (cannot read '{error.filename}': {error.strerror})"
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return "may define a model (it, or a module that it imports, is not valid Python)"
 
 

@@ -29,7 +29,7 @@ def look_up(reference):
     """Return the class that ``module:name`` refers to, or ``None`` if it has moved or is gone."""
     try:
         return pkgutil.resolve_name(reference)
-    except (ModuleNotFoundError, AttributeError):
+    except ModuleNotFoundError, AttributeError:
         return None
 
 

@@ -187,7 +187,7 @@ def mutate_line(original: bytes) -> st.SearchStrategy[bytes]:
         return mutate_text(original)
     try:
         values = mutate_value(json.loads(original))
-    except (ValueError, RecursionError):  # an earlier mutation broke it
+    except ValueError, RecursionError:  # an earlier mutation broke it
         return mutate_text(original)
     return mutate_text(original) | values.map(lambda value: json.dumps(value).encode() + b"\n")
 

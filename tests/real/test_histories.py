@@ -71,7 +71,7 @@ class Recorder:
                 client.set_async(key, data.encode(), version).get(timeout=REPLY_SECONDS)
         except BadVersionError:
             outcome = "fail"
-        except (KazooException, KazooTimeoutError):
+        except KazooException, KazooTimeoutError:
             outcome, client.process = "info", next(self._processes)
         self.jepsen.append(entry | {"type": outcome})
         self.client_history.append(

@@ -71,7 +71,7 @@ def test_order_of_rules_changes_no_decision_on_several_faults(faults, random):
     for index in faults:
         try:
             VIOLATIONS[index][2](story)
-        except (IndexError, KeyError):
+        except IndexError, KeyError:
             continue  # an earlier fault removed the event that this one changes
     expected = get_decision(story.outcome())
     with shuffled_rules(random):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk import native
 from zabcheck.formats.zxids import parse_zxid_from_name
@@ -19,8 +19,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.readers.disks.log_index import LogSegment
 
-T = TypeVar("T")
-
 
 class TreeInput(NamedTuple):
     """A valid snapshot, or ``None`` for the empty tree, and the transactions after it."""
@@ -29,7 +27,7 @@ class TreeInput(NamedTuple):
     segments: Sequence[LogSegment] = ()
 
 
-def with_fastest_tree(work: Callable[[type[ReplicaTree | NativeTree]], T]) -> T:
+def with_fastest_tree[T](work: Callable[[type[ReplicaTree | NativeTree]], T]) -> T:
     """Call ``work`` with the tree of the C extension, and again with that in Python if the input is unusual."""
     if native.IS_AVAILABLE:
         with suppress(native.UnusualInputError):

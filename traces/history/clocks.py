@@ -7,7 +7,7 @@ offset that contradicts the fewest messages, preferring zero and then the differ
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import FirstProposal, Notified, SyncReceived, SyncSent
 
@@ -27,7 +27,6 @@ MAX_DELAY_SECONDS = 60.0
 MAX_MESSAGES = 256
 
 MessageTimes = dict["Hashable", float]
-ClockT = TypeVar("ClockT")
 
 
 def estimate_offset(lower: Sequence[float], upper: Sequence[float], tolerance: float) -> float | None:
@@ -48,7 +47,7 @@ def estimate_offset(lower: Sequence[float], upper: Sequence[float], tolerance: f
     return min(filter(is_supported, sorted(candidates)), key=rank, default=None)
 
 
-def propagate_offsets(
+def propagate_offsets[ClockT](
     root: ClockT, clocks: Sequence[ClockT], estimate: Callable[[ClockT, ClockT], float | None]
 ) -> dict[ClockT, float]:
     """Return the seconds by which each clock is ahead of ``root``, by breadth-first search over pairwise estimates."""

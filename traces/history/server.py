@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from enum import Enum, auto
 from itertools import takewhile
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.errors import ErrorKey, ErrorOccurrences
     from zabcheck.traces.results.server_reports import ServerReport
 
-EventT = TypeVar("EventT", bound=Base)
 
 # The lines about starts, elections and roles that a log at WARN level lacks.
 INFO_EVENTS = (Started, Looking, ElectionBegan, Notified, VoteTimeout, RoleTaken, UptodateReceived, Activated)
@@ -171,7 +170,7 @@ class ServerHistory(Struct, frozen=True):
                 return self.latest[kind]
         return None
 
-    def find(self, kind: type[EventT], unless: tuple[type[Base], ...] = ()) -> EventT | None:
+    def find[EventT: Base](self, kind: type[EventT], unless: tuple[type[Base], ...] = ()) -> EventT | None:
         """Return the latest event of a kind, unless an event of one of the other kinds follows it."""
         event = self.find_last(kind, *unless) if kind in self.latest else None
         return event if isinstance(event, kind) else None

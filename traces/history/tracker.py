@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
@@ -38,10 +38,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.gaps import EvidenceGaps
     from zabcheck.traces.results.inventory import ServerInventory
 
-StateT = TypeVar("StateT")
 
-
-class PerServerState(Generic[StateT]):
+class PerServerState[StateT]:
     """A rule's own state for each server, which the `HistoryTracker` resets when it becomes obsolete."""
 
     def __init__(self, tracker: HistoryTracker, factory: Callable[[ServerHistory], StateT]) -> None:
@@ -94,13 +92,15 @@ class HistoryTracker:
             **dict.fromkeys((SyncSent, Disconnected, CallbackRequested), self._record),
         }
 
-    def create_incarnation_state(self, factory: Callable[[ServerHistory], StateT]) -> PerServerState[StateT]:
+    def create_incarnation_state[StateT](
+        self, factory: Callable[[ServerHistory], StateT]
+    ) -> PerServerState[StateT]:
         """Return per-server state that is reset after every restart and log gap."""
         state = PerServerState(self, factory)
         self._incarnation_states.append(state)
         return state
 
-    def create_role_state(self, factory: Callable[[ServerHistory], StateT]) -> PerServerState[StateT]:
+    def create_role_state[StateT](self, factory: Callable[[ServerHistory], StateT]) -> PerServerState[StateT]:
         """Return per-server state that is reset after every restart, log gap and new role."""
         state = self.create_incarnation_state(factory)
         self._role_states.append(state)

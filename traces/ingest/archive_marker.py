@@ -52,7 +52,7 @@ def _read_gaps(marker: Source, read_disks: list[set[int]]) -> list[str]:
     try:
         fields = json.loads(read_whole(marker, CONFIG_FILE_SIZE))
         version = fields[ARCHIVE.key]
-    except (ValueError, LookupError, TypeError, RecursionError):
+    except ValueError, LookupError, TypeError, RecursionError:
         version = None
     if version is None:
         reason = f"expected a JSON object with the key {ARCHIVE.key}"

@@ -113,7 +113,7 @@ def _has_only_plain_objects(chunk: bytes) -> bool:
         return False
     try:
         return len(_OBJECT_DECODER.decode_lines(chunk)) == len(lines)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         return False
 
 

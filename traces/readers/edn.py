@@ -76,7 +76,7 @@ class EdnReader:
             try:
                 token = lexer.token()
                 break
-            except (ValueError, ArithmeticError):
+            except ValueError, ArithmeticError:
                 # Clojure also prints #"regex", #'var and name' in errors. They read as a string or symbol.
                 if not lexer.lexdata.startswith(('#"', "#'", "'"), lexer.lexpos):
                     raise EdnError("a character or literal is invalid", lexer.lexpos) from None
@@ -88,6 +88,6 @@ class EdnReader:
     def _parse(self, tokens: list[Any]) -> list[Any]:
         try:
             return list(self._parser.parse(lexer=self._lexer, tokenfunc=partial(next, iter(tokens), None)))
-        except (EDNDecodeError, RecursionError):
+        except EDNDecodeError, RecursionError:
             reason = "brackets do not match, or a key of a map has no value"
             raise EdnError(reason, tokens[0].lexpos) from None

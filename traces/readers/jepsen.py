@@ -84,7 +84,7 @@ def parse_initial(text: str | None) -> str:
     try:
         ((_, value),) = EdnReader().read_values(text)
         return _format_value(value)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise UsageError(
             f"invalid value '{text}' for --initial", hint="""give one EDN value, such as 0, nil or '"text"'"""
         ) from None

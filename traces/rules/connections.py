@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.details.packets import ConnectionEnds
 
@@ -72,10 +72,7 @@ def _reverse_track(track: str) -> str:
     return f"{prefix}/{'-'.join([*parts[middle:], *parts[:middle]])}"
 
 
-ConnectionT = TypeVar("ConnectionT", bound=LearnerConnection)
-
-
-class ConnectionTable(Generic[ConnectionT]):
+class ConnectionTable[ConnectionT: LearnerConnection]:
     """The open connections of all captures, by name. The oldest are evicted beyond `MAX_CONNECTIONS`."""
 
     def __init__(self, factory: Callable[[str], ConnectionT]) -> None:

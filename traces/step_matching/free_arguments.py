@@ -78,7 +78,7 @@ def resolve_annotation(function: Callable[..., Any], parameter: str) -> Any:
     )
     try:
         return get_type_hints(only, getattr(function, "__globals__", {}))["type"]
-    except (NameError, AttributeError, SyntaxError, TypeError):
+    except NameError, AttributeError, SyntaxError, TypeError:
         return Any
 
 

@@ -69,7 +69,7 @@ def matches_key(logged: Any, key: Any) -> bool:
         return False
     try:
         decoded = json.loads(f"[{logged.strip('()[]')}]" if isinstance(key, tuple) else logged)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         decoded = (
             [part.strip() for part in logged.strip("()[]").split(",")] if isinstance(key, tuple) else logged
         )

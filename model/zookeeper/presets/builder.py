@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import fields, replace
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.scope import Scope
@@ -13,10 +13,8 @@ if TYPE_CHECKING:
 
     from zabcheck.checker import Model
 
-S = TypeVar("S", bound=Scope)
 
-
-def make_preset(
+def make_preset[S: Scope](
     name: str, sentence: str, scope: type[S], caught: Mapping[str, Mapping[str, int | str]]
 ) -> Model[S]:
     """Create a preset. ``caught`` maps the variants that it catches to any extra options that they need.

@@ -144,7 +144,7 @@ class ScopeProcesses:
         child = self._running[connection]
         try:
             message = connection.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             child.process.join()
             detail = f"the process of this search {describe_exit(child.process.exitcode or 0)}"
             reason, query = StopReason(StopCause.OTHER, detail=detail), self._jobs[child.number].query

@@ -175,7 +175,7 @@ class CommandParser(argparse.ArgumentParser):
         name = "/".join(action.option_strings) or action.metavar or action.dest
         raise UsageError(f"{name}: invalid value '{value}'", hint=hint)
 
-    def format_help(self) -> str:
+    def format_help(self, formatter: argparse.HelpFormatter | None = None) -> str:
         """Return the help with the advanced options last. With a model, it opens with that model's common bounds."""
         shown = copy(self)
         groups = sorted(self._action_groups, key=lambda group: str(group.title).startswith(ADVANCED))
@@ -184,7 +184,7 @@ class CommandParser(argparse.ArgumentParser):
             shown.description = self._model_description
             shown.epilog = f"{self.description}\n\n{self.epilog}".strip()
         shown._action_groups = groups  # noqa: SLF001 - argparse has no public way to order the groups
-        return argparse.ArgumentParser.format_help(shown)
+        return argparse.ArgumentParser.format_help(shown, formatter)
 
     def print_help(self, file: SupportsWrite[str] | None = None) -> None:
         """Print the help, tolerating a closed pipe."""

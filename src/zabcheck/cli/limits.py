@@ -8,7 +8,7 @@ from __future__ import annotations
 import argparse
 from contextlib import suppress
 from functools import wraps
-from typing import TYPE_CHECKING, NoReturn, TypeVar
+from typing import TYPE_CHECKING, NoReturn
 
 from zabcheck.argument_types import parse_memory, parse_seconds
 from zabcheck.checker.exploration.problem import Limits
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
     from zabcheck.checker.diagnostics import StopReason
 
-T = TypeVar("T")
 
 # Seconds after the deadline. Later than the grace period of any phase with a partial result.
 COMMAND_GRACE = RESULT_GRACE + 0.25
@@ -42,7 +41,7 @@ def scan_limits(arguments: Sequence[str]) -> Limits:
     return Limits()
 
 
-def with_limits(command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str]], T]:
+def with_limits[T](command: Callable[[Sequence[str]], T]) -> Callable[[Sequence[str]], T]:
     """Decorate the entry point of a command that is not divided into phases, so that a limit stops it anywhere."""
 
     @wraps(command)
@@ -63,12 +62,12 @@ def stop_command(reason: StopReason, phase: str = "") -> NoReturn:
     raise CommandStopped(str(reason))
 
 
-def run_phase(phase: str, work: Callable[[], T], grace: float = DEFAULT_GRACE) -> T:
+def run_phase[T](phase: str, work: Callable[[], T], grace: float = DEFAULT_GRACE) -> T:
     """Return ``work()``, which has no partial result, or end the command if a limit is reached."""
     return run_within_limits(work, lambda reason: stop_command(reason, phase), grace=grace, memory_share=0.97)
 
 
-def build_optional(subject: str, build: Callable[[], T], fallback: Callable[[], T]) -> T:
+def build_optional[T](subject: str, build: Callable[[], T], fallback: Callable[[], T]) -> T:
     """Return ``build()``, a part of a report. If a limit is reached, print a note and return ``fallback()``."""
 
     def on_stop(reason: StopReason) -> T:

@@ -61,7 +61,7 @@ def _report_unhandled(error: Exception, *, owns_process: bool) -> int:
 
         if not describe_lack_of_memory(error):
             status, line = ExitStatus.BAD_INPUT, f"zabcheck: error: internal error: {error!a}\n".encode()
-    except (MemoryError, ImportError, SystemError, OSError):
+    except MemoryError, ImportError, SystemError, OSError:
         pass
     if status != 3 and os.environ.get("ZABCHECK_DEBUG"):
         raise error

@@ -141,7 +141,7 @@ def _redirect_stdout_to_devnull() -> None:
     try:
         if sys.stdout.fileno() == 1:
             os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         pass
 
 
@@ -150,7 +150,7 @@ def discard_unwritten_stderr() -> None:
     try:
         if sys.stderr is not None:
             sys.stderr.flush()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), 2)
 
 

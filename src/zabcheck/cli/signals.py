@@ -15,7 +15,7 @@ import threading
 from contextlib import suppress
 from os import _exit  # these three by name, because checks of kazoo code replace them
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import request_stop
@@ -24,7 +24,6 @@ from zabcheck.cli.exit_status import CommandExit, schedule_forced_exit
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-T = TypeVar("T")
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 NOTICE = b"zabcheck: note: stopping with a partial result; interrupt again to exit immediately\n"
@@ -126,7 +125,7 @@ class InterruptHandler:
         elif ordinal > 2:
             _exit(128 + signum)
 
-    def wrap_listener(self, report: Callable[[T], None]) -> Callable[[T], None]:
+    def wrap_listener[T](self, report: Callable[[T], None]) -> Callable[[T], None]:
         """Return a progress listener that calls ``report``, or stops the search by raising once a signal arrived."""
 
         def listener(progress: T) -> None:

@@ -86,7 +86,7 @@ class PageHandler(BaseHTTPRequestHandler):
             return
         try:
             request = json.loads(body)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             request = None
         if not isinstance(request, dict):
             self._send_error_json(400, "the request body must be a JSON object")

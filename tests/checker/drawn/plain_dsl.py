@@ -1,11 +1,11 @@
 """Runs the source of a drawn model on plain Python objects. It imports nothing of zabcheck."""
 
 import sys
-from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass, field, replace
 from functools import partial, partialmethod
 from types import ModuleType, SimpleNamespace
+lazy from collections.abc import Callable
 
 
 class DisabledError(Exception):

@@ -145,7 +145,7 @@ def check_plain(predicate):
                 mark(state, key)
             try:
                 result = predicate(state)
-            except (AttributeError, ZeroDivisionError):
+            except AttributeError, ZeroDivisionError:
                 return "error"
             if result is not True:
                 return ("violated", depth + 1) if result is False else "error"

@@ -69,7 +69,7 @@ def test_server_exits_on_full_disk_without_losing_writes(tmp_path: Path, servers
             try:
                 # Each attempt needs a new name, because a create that timed out may have taken effect.
                 path = client.create_async("/w/n", b"x" * 8000, sequence=True).get(timeout=REQUEST_TIMEOUT)
-            except (KazooException, KazooTimeoutError):
+            except KazooException, KazooTimeoutError:
                 continue
             acknowledged.add(path.removeprefix("/w/"))
         client.stop()

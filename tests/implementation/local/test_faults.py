@@ -56,7 +56,7 @@ async def send_garbage(port: int, data: bytes) -> None:
     writer.write(data)
     try:
         await asyncio.wait_for(reader.read(100), 0.2)
-    except (TimeoutError, OSError):
+    except TimeoutError, OSError:
         pass
     finally:
         writer.close()

@@ -142,7 +142,7 @@ class Client(threading.Thread):
         try:
             while select.select([raw.socket], [], [], LISTEN_SECONDS)[0]:
                 self._hear(raw.reply())
-        except (OSError, AssertionError):
+        except OSError, AssertionError:
             self._lose(raw, None)
 
     def _hear(self, reply: Reply) -> None:
@@ -170,7 +170,7 @@ class Client(threading.Thread):
             raw.ask(self._xid, request.type, bytes(request.serialize()))
             while (reply := raw.reply()).xid == -1:
                 self._hear(reply)
-        except (OSError, AssertionError):
+        except OSError, AssertionError:
             self._lose(raw, request, begun)
             return
         self._seen = max(self._seen, reply.zxid)

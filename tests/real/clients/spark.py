@@ -43,7 +43,7 @@ def fetch_status(port: int) -> dict[str, Any]:
         with urlopen(f"http://127.0.0.1:{port}/json/", timeout=5) as page:
             master_status: dict[str, Any] = json.load(page)
             return master_status
-    except (OSError, ValueError):  # still starting
+    except OSError, ValueError:  # still starting
         return {}
 
 

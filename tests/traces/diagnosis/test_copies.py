@@ -5,9 +5,9 @@ import shutil
 import struct
 import zlib
 from collections import Counter
-from pathlib import Path
 from random import Random
 from zipfile import ZipFile
+lazy from pathlib import Path
 
 import pytest
 

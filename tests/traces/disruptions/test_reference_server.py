@@ -2,7 +2,7 @@
 
 import errno
 import os
-from pathlib import Path
+lazy from pathlib import Path
 
 import pytest
 

@@ -103,7 +103,7 @@ class _Pool:
                     scans[0].add_frame(frame)
                 else:
                     scans.pop(0).is_complete = True
-            except (EOFError, OSError):
+            except EOFError, OSError:
                 self._remove(receiver)
             except BaseException:  # an interrupt may have left part of a message
                 self._remove(receiver)

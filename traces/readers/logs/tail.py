@@ -141,7 +141,7 @@ class LogTailer:
             return False  # Renamed, but the new file does not exist yet.
         try:
             return file_id != self._file_id or os.path.getsize(self._log.name) < self._stream.tell()  # noqa: PTH202 - the path is a str
-        except (OSError, UnreadableError):
+        except OSError, UnreadableError:
             return False
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 import struct
 from dataclasses import dataclass, field
 from itertools import islice
-from typing import TYPE_CHECKING, Any, BinaryIO, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, BinaryIO, Literal
 
 from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.pcap.reassembly import StreamItem, StreamLost, TcpConnection, TcpFlow
     from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
-PeerProtocol: TypeAlias = Literal["quorum", "election"]
+type PeerProtocol = Literal["quorum", "election"]
 # The zxid field of these packets is a placeholder.
 PACKETS_WITHOUT_ZXID = frozenset({"REQUEST", "REVALIDATE", "SYNC", "UPTODATE"})
 # Bytes buffered from the accepting side while a connection's protocol is unknown.

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -114,7 +114,7 @@ class StreamEnd(msgspec.Struct, frozen=True):
     flow: TcpFlow
 
 
-StreamItem: TypeAlias = StreamData | StreamLost | StreamEnd
+type StreamItem = StreamData | StreamLost | StreamEnd
 
 
 class TcpReassembler:

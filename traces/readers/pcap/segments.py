@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from ipaddress import IPv6Address, ip_address
 from itertools import chain
-from typing import TYPE_CHECKING, Any, BinaryIO, TypeAlias
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 import dpkt
 import msgspec
@@ -34,7 +34,7 @@ MAX_BLOCK_BYTES = 1 << 24
 # handles a hundred packets in a row than if each packet passes through all stages.
 BATCH_BYTES = 1 << 14
 # (IP address, port)
-Endpoint: TypeAlias = tuple[str, int]
+type Endpoint = tuple[str, int]
 
 FIN, SYN, RST, ACK = 1, 2, 4, 16
 
@@ -288,7 +288,7 @@ def _unpack_plain_segment(number: int, time: float, link: int, frame: bytes) -> 
             tcp_at, end = ip_at + 40, ip_at + 40 + size
         else:
             return None
-    except (KeyError, struct.error):
+    except KeyError, struct.error:
         return None
     start = tcp_at + 4 * (bits >> 12)
     if protocol != dpkt.ip.IP_PROTO_TCP or not tcp_at + 20 <= start <= end <= len(frame):

@@ -9,7 +9,7 @@ from __future__ import annotations
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import pack_zxid, unpack_zxid
 from zabcheck.model.transaction import Txn, Zxid
@@ -35,7 +35,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
-T = TypeVar("T")
 
 SYNC_DECISION = "SyncDecision"
 SYNC_AGREEMENT = "SyncAgreement"
@@ -241,7 +240,7 @@ class SynchronizationRule(Rule):
         )
 
 
-def _select_nearest(items: list[T], position: int) -> list[T]:
+def _select_nearest[T](items: list[T], position: int) -> list[T]:
     """Return the `MAX_CITED_EVENTS` items around ``position``, or all if there are fewer."""
     start = max(min(position - MAX_CITED_EVENTS // 2, len(items) - MAX_CITED_EVENTS), 0)
     return items[start : start + MAX_CITED_EVENTS]

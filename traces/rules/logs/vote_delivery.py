@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import (
     Activated,
@@ -38,7 +38,7 @@ VOTE_DELIVERY = "VoteDelivery"
 LEADER_NAMED = "LeaderNamed"
 
 
-ObservedVote: TypeAlias = Notified | Ballot
+type ObservedVote = Notified | Ballot
 
 
 @dataclass

@@ -163,7 +163,7 @@ def _run_search(arguments: Sequence[str]) -> int:
     try:
         with InterruptHandler(merges_repeats=True):
             args, query = _prepare_search(arguments)
-    except (CommandStopped, KeyboardInterrupt):
+    except CommandStopped, KeyboardInterrupt:
         if any(word.partition("=")[0] == "--checkpoint" for word in arguments):
             print_stderr(UNSTARTED_NOTE)
         raise

@@ -6,7 +6,7 @@ import asyncio
 import sys
 from contextlib import suppress
 from shlex import quote
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.control_socket import serve_commands
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
     from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState
 
-P = ParamSpec("P")
-T = TypeVar("T")
 # Seconds.
 POLL_INTERVAL = 0.5
 
@@ -112,7 +110,7 @@ class EnsembleShell:
             return ""
         return await asyncio.shield(self._call_locked(execute_command, self._ensemble, line))
 
-    async def _call_locked(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def _call_locked[**P, T](self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call a blocking ensemble operation in a worker thread while holding the lock."""
         async with self._lock:
             return await asyncio.to_thread(function, *args, **kwargs)
@@ -174,7 +172,7 @@ class EnsembleShell:
             while not self._stopping.is_set():
                 try:
                     line = await session.prompt_async(handle_sigint=False)
-                except (EOFError, KeyboardInterrupt):
+                except EOFError, KeyboardInterrupt:
                     return
                 try:
                     if output := line.strip() and await self._execute(line):

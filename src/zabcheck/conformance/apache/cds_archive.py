@@ -59,7 +59,7 @@ def ensure_archive(jars: Path) -> None:
                 ensemble.stop()
                 reaper.close()
             _get_dump_path(Path(name)).replace(archive)
-    except (OSError, ServerError, subprocess.TimeoutExpired):
+    except OSError, ServerError, subprocess.TimeoutExpired:
         return  # the archive is only an optimization
 
 

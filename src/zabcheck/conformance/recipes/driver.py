@@ -261,7 +261,7 @@ class RecipeDriver:
                     raise UsageError(
                         f"{_locate_yield(generator)}: {request}: {rejection or type(rejection).__name__}"
                     ) from None
-        except (StopIteration, _RecipeCancelled):
+        except StopIteration, _RecipeCancelled:
             pass
         except requests.ERRORS as raised:
             self.fatal_error = type(raised).__name__

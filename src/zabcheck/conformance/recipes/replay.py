@@ -322,7 +322,7 @@ class _RecipeReplay:
                 if child != "/zookeeper":
                     yield child, self._admin.exists(child).ephemeralOwner
                     yield from self._walk_znodes(child)
-        except (NoNodeError, AttributeError):  # deleted concurrently
+        except NoNodeError, AttributeError:  # deleted concurrently
             return
 
     def close(self) -> None:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from contextlib import contextmanager, suppress
 from struct import Struct
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats import jute
 from zabcheck.formats.errors import UncaughtError, UnreadableError
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
 
-T = TypeVar("T")
 
 MAGIC = b"ZKSN"
 # Magic, version (ignored), database id.
@@ -282,7 +281,7 @@ class SnapshotReader:
             yield reader
             self.trailer = read_trailer(reader, is_compressed=is_compressed)
 
-    def _read(self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
+    def _read[T](self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
         with self.open_body() as reader:
             self.sessions.update(read_sessions(reader))
             self.acls.update(read_acl_cache(reader))

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from posixpath import dirname, join, normpath
-from typing import TYPE_CHECKING, Generic, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-File = TypeVar("File")
 # The limit of Linux, after which a path is taken to be a loop.
 MAX_HOPS = 40
 
@@ -17,7 +16,7 @@ def _normalize(path: str) -> str:
     return normpath(f"/{path.lstrip('/')}")
 
 
-class ArchiveLinks(Generic[File]):
+class ArchiveLinks[File]:
     """The members of an archive, by path. An absolute target starts at the root of the archive."""
 
     def __init__(self) -> None:

@@ -8,18 +8,16 @@ allocation.
 from __future__ import annotations
 
 from collections.abc import Callable, Generator
-from typing import Generic, TypeAlias, TypeVar
 
-T = TypeVar("T")
 # Yielding n >= 0 requests n bytes. Yielding -n skips n bytes without buffering them, and receives b"".
-Parser: TypeAlias = Generator[int, bytes, T]
+type Parser[T] = Generator[int, bytes, T]
 
 
 class DecodeError(ValueError):
     """A stream violates its protocol. The rest of the stream cannot be decoded."""
 
 
-class IncrementalDecoder(Generic[T]):
+class IncrementalDecoder[T]:
     """Drives a generator-based parser over one byte stream.
 
     ``parser`` is called once with the list to which it must append decoded messages.

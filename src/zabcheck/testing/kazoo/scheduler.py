@@ -8,7 +8,7 @@ from collections import deque
 from contextlib import contextmanager
 from dataclasses import dataclass
 from itertools import count
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from greenlet import getcurrent, greenlet
 
@@ -24,8 +24,6 @@ from zabcheck.testing.kazoo.source_lines import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from types import FrameType
-
-T = TypeVar("T")
 
 
 class ReplayFinished(BaseException):
@@ -308,7 +306,7 @@ class Scheduler(StateHashable):
         if self._current:
             self._block(self._current, lambda: True, None)
 
-    def choose(self, options: Sequence[T], subject: str = "") -> T:
+    def choose[T](self, options: Sequence[T], subject: str = "") -> T:
         """Return one of ``options``; the checker explores each. Their order must be deterministic.
 
         With a ``subject``, traces show it, followed by the chosen option.

@@ -152,7 +152,7 @@ class RoundRunner:
         root, observed = f"{self._root}/{self._round_count}", Round()
         try:
             self._admin.ensure_path_async(root).get(timeout=ADMIN_TIMEOUT)
-        except (KazooException, KazooTimeoutError):
+        except KazooException, KazooTimeoutError:
             self._cancelled.wait(PROBE_INTERVAL)
             return observed
         with suppress(Cancelled), ExitStack() as stack:

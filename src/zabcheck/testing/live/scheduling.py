@@ -81,7 +81,7 @@ class ClientHandle:
         """Read the next message, which must be available. Return it if it is a report."""
         try:
             message: ClientReport | Notice = self.pipe.recv()
-        except (EOFError, OSError):
+        except EOFError, OSError:
             raise UsageError(
                 f"{self.plan.source}: the process of {self.plan.name} exited unexpectedly",
                 hint=f"see its output in {self.plan.log}",

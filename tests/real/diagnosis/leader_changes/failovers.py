@@ -86,7 +86,7 @@ def fail_over(scenario: Scenario, fault: Fault) -> Change:
 def keep_files_on_failure(job: Job) -> Iterator[None]:
     try:
         yield
-    except (HarnessError, OSError):
+    except HarnessError, OSError:
         shutil.copytree(job.scratch, job.target / "failed")
         raise
 

@@ -15,7 +15,7 @@ def work(client, me):
         if client.client_id and client.client_id[0] != owner:
             client.delete("/leader")
             client.create("/leader", ephemeral=True)
-    except (NodeExistsError, NoNodeError):
+    except NodeExistsError, NoNodeError:
         return
     with exclusive("primary"):
         pass
