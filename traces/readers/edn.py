@@ -5,11 +5,10 @@ Tags are ignored.
 
 from __future__ import annotations
 
-from functools import partial
+import re
 from typing import TYPE_CHECKING, Any
 
 from edn_format import EDNDecodeError, edn_lex, edn_parse
-from ply import yacc
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,6 +18,11 @@ DEPTH_CHANGES = dict.fromkeys(("VECTOR_START", "LIST_START", "MAP_START", "SET_S
 )
 # Tokens that apply to the following value.
 PREFIXES = ("DISCARD_TAG", "MAP_NAMESPACE_TAG")
+# Clojure also prints #"regex", #'var and name' in errors. Strings, characters and comments may contain the same text.
+CLOJURE_PATTERN = re.compile(r"""(?P<edn>"(?:[^"\\]|\\.)*"|\\.|;.*)|(?P<regex>#"(?:[^"\\]|\\.)*")|#?'""")
+# The scanner rejects the surrogates that stand for undecodable bytes, so it gets private-use characters for them.
+HIDE_BYTES = {0xDC00 + byte: 0x10FE00 + byte for byte in range(0x80, 0x100)}
+SHOW_BYTES = {private: surrogate for surrogate, private in HIDE_BYTES.items()}
 
 
 class Name(str):
@@ -35,59 +39,50 @@ class EdnError(ValueError):
         self.offset = offset
 
 
-class EdnReader:
-    """Reuses one parser. The library's own functions build one for each call, and give no positions."""
+def read_values(text: str, *, unwraps: bool = False) -> Iterator[tuple[int, Any]]:
+    """Yield the offset and the content of each value. Tags are dropped, so a record reads as a map.
 
-    def __init__(self) -> None:
-        self._lexer = edn_lex.lex()
-        self._parser = yacc.yacc(
-            module=edn_parse, debug=False, write_tables=False, errorlog=yacc.NullLogger()
-        )
+    With ``unwraps``, the elements of an outermost vector or list are yielded in its place.
+    """
+    tokens: list[Any] = []
+    depth, is_unwrapping = 0, False
+    for token in _read_tokens(text):
+        change = DEPTH_CHANGES.get(token.type, 0)
+        is_outer_bracket = not tokens and token.type.startswith(("VECTOR", "LIST"))
+        if unwraps and is_outer_bracket and is_unwrapping == (change < 0):
+            is_unwrapping = not is_unwrapping
+        elif token.type != "TAG":
+            tokens.append(token)
+            depth += change
+            if depth <= 0 and token.type not in PREFIXES:
+                yield from ((tokens[0].lexpos, value) for value in _parse(tokens))
+                tokens = []
+    if tokens or is_unwrapping:
+        raise EdnError("a bracket is not closed", tokens[0].lexpos if tokens else len(text.rstrip()))
 
-    def read_values(self, text: str, *, unwraps: bool = False) -> Iterator[tuple[int, Any]]:
-        """Yield the offset and the content of each value. Tags are dropped, so a record reads as a map.
 
-        With ``unwraps``, the elements of an outermost vector or list are yielded in its place.
-        """
-        self._lexer.input(text)
-        tokens: list[Any] = []
-        depth, is_unwrapping = 0, False
-        while token := self._read_token():
-            change = DEPTH_CHANGES.get(token.type, 0)
-            if (
-                unwraps
-                and not tokens
-                and token.type.startswith(("VECTOR", "LIST"))
-                and is_unwrapping == (change < 0)
-            ):
-                is_unwrapping = not is_unwrapping
-            elif token.type != "TAG":
-                tokens.append(token)
-                depth += change
-                if depth <= 0 and token.type not in PREFIXES:
-                    yield from ((tokens[0].lexpos, value) for value in self._parse(tokens))
-                    tokens = []
-        if tokens or is_unwrapping:
-            raise EdnError("a bracket is not closed", tokens[0].lexpos if tokens else len(text.rstrip()))
+def _read_tokens(text: str) -> Iterator[Any]:
+    lexer = edn_lex.lex(CLOJURE_PATTERN.sub(_convert_to_edn, text.translate(HIDE_BYTES)))
+    try:
+        for token in lexer:
+            if token.type in ("KEYWORD", "SYMBOL") and not isinstance(token.value, bool | None):
+                token.value = Name(token.value)
+            elif token.type == "STRING":
+                token.value = token.value.translate(SHOW_BYTES)
+            yield token
+    except ValueError, ArithmeticError:
+        raise EdnError("a character or literal is invalid", lexer._pos) from None  # noqa: SLF001 - not public
 
-    def _read_token(self) -> Any:
-        lexer = self._lexer
-        while True:
-            try:
-                token = lexer.token()
-                break
-            except ValueError, ArithmeticError:
-                # Clojure also prints #"regex", #'var and name' in errors. They read as a string or symbol.
-                if not lexer.lexdata.startswith(('#"', "#'", "'"), lexer.lexpos):
-                    raise EdnError("a character or literal is invalid", lexer.lexpos) from None
-                lexer.skip(1)
-        if token and token.type in ("KEYWORD", "SYMBOL") and not isinstance(token.value, bool | None):
-            token.value = Name(token.value)
-        return token
 
-    def _parse(self, tokens: list[Any]) -> list[Any]:
-        try:
-            return list(self._parser.parse(lexer=self._lexer, tokenfunc=partial(next, iter(tokens), None)))
-        except EDNDecodeError, RecursionError:
-            reason = "brackets do not match, or a key of a map has no value"
-            raise EdnError(reason, tokens[0].lexpos) from None
+def _convert_to_edn(match: re.Match[str]) -> str:
+    """Return text of the same length, in which a regex is a string and the others are symbols."""
+    if match["regex"]:
+        return " " + re.sub(r"\\.", "//", match[0][1:])
+    return match["edn"] or " " * len(match[0])
+
+
+def _parse(tokens: list[Any]) -> list[Any]:
+    try:
+        return list(edn_parse._Parser(tokens).parse_all())  # noqa: SLF001 - the public functions take only text
+    except EDNDecodeError, RecursionError:
+        raise EdnError("brackets do not match, or a key of a map has no value", tokens[0].lexpos) from None

@@ -20,7 +20,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.json_lines import strip_text_padding
 from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import JEPSEN_HISTORY_SIZE
-from zabcheck.traces.readers.edn import EdnError, EdnReader, Name
+from zabcheck.traces.readers.edn import EdnError, Name, read_values
 from zabcheck.traces.readers.jepsen_format import (
     BARE_LINE_PATTERN,
     LOG_LINE_PATTERN,
@@ -63,12 +63,9 @@ def read_jepsen_history(source: Source, initial: str | None = None) -> RegisterH
     Raises:
         UsageError: the file is malformed, or its operations are not those of registers.
     """
-    edn = EdnReader()
     try:
         entries = [
-            entry
-            for at, fields in _read_maps(source, edn)
-            if (entry := _convert_entry(fields, at)) is not None
+            entry for at, fields in _read_maps(source) if (entry := _convert_entry(fields, at)) is not None
         ]
         operations = list(_pair_entries(_split_keys(entries)))
     except RecursionError:
@@ -82,7 +79,7 @@ def parse_initial(text: str | None) -> str:
     if text is None:
         return NIL
     try:
-        ((_, value),) = EdnReader().read_values(text)
+        ((_, value),) = read_values(text)
         return _format_value(value)
     except ValueError, RecursionError:
         raise UsageError(
@@ -90,7 +87,7 @@ def parse_initial(text: str | None) -> str:
         ) from None
 
 
-def _read_maps(source: Source, edn: EdnReader) -> list[tuple[str, dict[str, Any]]]:
+def _read_maps(source: Source) -> list[tuple[str, dict[str, Any]]]:
     """Return the location and the fields of each entry, ordered by ``index`` if all entries have one."""
     text = decode_text(read_whole(source, JEPSEN_HISTORY_SIZE))
     line_starts = [match.start() for match in re.finditer("^", text, re.MULTILINE)]
@@ -101,11 +98,11 @@ def _read_maps(source: Source, edn: EdnReader) -> list[tuple[str, dict[str, Any]
     values: Iterable[tuple[int, Any]]
     match detect_jepsen_format(text):
         case JepsenFormat.EDN:
-            values = edn.read_values(text, unwraps=True)
+            values = read_values(text, unwraps=True)
         case JepsenFormat.JSON:
             values = _read_json_values(text)
         case _:
-            values = _read_lines(text, edn)
+            values = _read_lines(text)
     maps = []
     try:
         for offset, value in values:
@@ -144,7 +141,7 @@ def _read_json_values(text: str) -> Iterator[tuple[int, Any]]:
         yield start, value
 
 
-def _read_lines(text: str, edn: EdnReader) -> Iterator[tuple[int, Any]]:
+def _read_lines(text: str) -> Iterator[tuple[int, Any]]:
     """Yield the offset and fields of each operation line. A log may repeat some without the logger's name."""
     for line in (LOG_LINE_PATTERN if LOG_LINE_PATTERN.search(text) else BARE_LINE_PATTERN).finditer(text):
         if line["process"].startswith(":nemesis"):
@@ -153,8 +150,7 @@ def _read_lines(text: str, edn: EdnReader) -> Iterator[tuple[int, Any]]:
         try:
             # An error message may follow the value.
             values = [
-                value
-                for _, value in islice(edn.read_values(line[0][line.start("process") - line.start() :]), 4)
+                value for _, value in islice(read_values(line[0][line.start("process") - line.start() :]), 4)
             ]
         except EdnError as error:
             raise EdnError(str(error), line.start()) from None

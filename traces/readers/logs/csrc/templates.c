@@ -2,7 +2,6 @@
 #define PY_SSIZE_T_CLEAN
 #include <Python.h>
 
-#include <stdbool.h>
 #include <string.h>
 
 /* The instructions of a template. Any other byte matches itself. MARK is followed by the index of a field's bound. */
