@@ -172,7 +172,7 @@ $(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 15))' || \
 	{ echo "error: $(PYTHON) is not Python 3.15 or later; choose another with make PYTHON=PATH" >&2; exit 1; }; \
 $(PYTHON) -c 'import ensurepip, venv' 2>/dev/null || missing "$(PYTHON) cannot create a virtual environment"; \
 cc=$${CC:-$$(config CC)}; \
-$$cc -fsyntax-only -include stdio.h -xc /dev/null 2>/dev/null || missing "the C compiler '$$cc' is missing or does not work"; \
+$$cc -std=c23 -fsyntax-only -include stdio.h -xc /dev/null 2>/dev/null || missing "the C compiler '$$cc' is missing or does not support C23"; \
 [ -e "$$(config INCLUDEPY)/Python.h" ] || missing "the Python headers are missing"
 endef
 

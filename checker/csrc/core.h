@@ -26,7 +26,6 @@
 #define ZABCHECK_CORE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -310,7 +309,7 @@ typedef struct {
 
 /* The private state of one search thread, aligned to avoid false sharing. */
 typedef struct Worker {
-    _Alignas(128) struct Core *core;
+    alignas(128) struct Core *core;
     bool exclusive; /* no other worker is running, so this one may reallocate shared tables */
     StateBatch batches[3];
     StateBatch *expanding;            /* frontier states being expanded */
@@ -446,7 +445,7 @@ static inline const Leaf *branch_leaf(const Worker *worker, Branches branches, u
 }
 
 /* memory.c */
-_Noreturn void exit_out_of_memory(size_t bytes);
+[[noreturn]] void exit_out_of_memory(size_t bytes);
 bool core_fits(const Core *core, u64 bytes);
 extern u32 core_narrowed_bits;
 void check_id_limit(u32 id, u32 limit, const char *description);

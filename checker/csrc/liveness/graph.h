@@ -87,7 +87,7 @@ typedef struct {
 
 /* The state of one thread. Other threads access only `numbers`. */
 typedef struct {
-    _Alignas(128) struct Graph *graph;
+    alignas(128) struct Graph *graph;
     atomic_ullong numbers; /* the range of numbers for its new states: end << 32 | first */
     u64 *keys;             /* the packed states of the prefetched batch, one after the other */
     Hash hashes[BATCH_SIZE];

@@ -33,7 +33,7 @@ static void chunk_reset(const Core *core, FrontierChunk *chunk) {
     chunk->count = 0;
 }
 
-_Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packing keeps only the low bytes of row ids and masks");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packing keeps only the low bytes of row ids and masks");
 
 /* Unpacks the row ids of `count` states, starting at index `from`. Returns the address of the first state's mask. */
 static const u8 *read_rows(const Core *core, const FrontierChunk *chunk, u32 from, u32 *const *states, size_t count) {

@@ -9,7 +9,6 @@
 #ifndef ZABCHECK_DISK_H
 #define ZABCHECK_DISK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
