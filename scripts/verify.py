@@ -110,8 +110,7 @@ class Verification:
         result = self.run("election", f"{ELECTION} --release {FIXED}")
         self.expect_guarantees(result, "holds")
         verdict = self.expect(result, "the verdict", result["verdict"], "holds")
-        self.print_row("Safety and liveness", "", verdict)
-        self.print_row("Distinct states", "", f"{result['distinct_states']:,}")
+        self.print_row(f"Safety and liveness, {result['distinct_states']:,} states", "", verdict)
         self.print_bounds(result)
 
     def replay_lost_write(self) -> None:
