@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
@@ -120,3 +121,14 @@ class TestFrontEnds:
         result = pytester.runpytest_subprocess()
         result.assert_outcomes(passed=1, failed=1)
         assert "CommittedLogDurability" in result.stdout.str()
+
+
+def test_a_preset_whose_default_is_a_release_looks_for_its_loss():
+    failover = shipped("failover")
+
+    @dataclass(frozen=True)
+    class Production(failover.scope):
+        release: str = checker.override_default(failover.scope, "release", NEWEST_RELEASE)
+
+    preset = failover.make_preset("production", "our release", Production)
+    assert prepare_query(preset, {}, zabcheck.Options(), (), is_search=True).scope.grain == "fine"
