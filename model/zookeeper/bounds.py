@@ -56,13 +56,8 @@ def _format_changes(count: int) -> str:
     return format_count(count, "leader change")
 
 
-def _get_first_epoch(scope: Scope) -> int:
-    """Return the epoch of the first leader, whether it already serves or is still to be elected."""
-    return 2 if scope.history else 1  # the initial log has epoch 1
-
-
 def _count_spare_epochs(scope: Scope) -> int:
-    return max(scope.epochs - _get_first_epoch(scope), 0)
+    return max(scope.epochs - scope.first_epoch, 0)
 
 
 def _count_leader_faults(scope: Scope) -> int:
@@ -80,7 +75,7 @@ def describe_missed_leader_changes(scope: Scope) -> str:
     # In some divergent starts, the others have already spent an epoch that one server missed.
     spent = 1 if scope.start == "divergent" else 0
     wanted = _count_leader_faults(scope)
-    needed = _get_first_epoch(scope) + spent + wanted
+    needed = scope.first_epoch + spent + wanted
     if scope.phases == "election" or not wanted or scope.epochs >= needed:
         return ""
     allowed = max(_count_spare_epochs(scope) - spent, 0)

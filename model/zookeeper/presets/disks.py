@@ -59,6 +59,11 @@ class DiskScope(Scope):
     commits: int = option(3, "maximum number of committed transactions in the generated directories")
 
     @property
+    def first_epoch(self) -> int:
+        """The epoch after those of the generated directories."""
+        return LATEST_EPOCH + 1
+
+    @property
     def overwrites_snapshots(self) -> bool:
         """False, because a generated directory has no older snapshot to fall back to."""
         return False

@@ -7,6 +7,7 @@ import pytest
 import zabcheck
 from tests.checker.agreement import needs_core
 from zabcheck.model.zookeeper.bounds import describe_bounds, describe_missed_leader_changes
+from zabcheck.model.zookeeper.presets.disks import DiskScope
 from zabcheck.model.zookeeper.scope import Scope
 
 COARSEST = {"release": "fixed", "grain": "coarse", "election": "coarse", "discovery": "coarse"}
@@ -76,3 +77,7 @@ def test_the_epochs_of_the_caveat_expose_a_violation_that_a_pass_hides():
     (caveat,) = (text for text in passed.not_covered if "leader change" in text)
     assert passed.verdict == "holds"
     assert check(int(re.search(r"--epochs (\d)", caveat)[1])).verdict == "violated"
+
+
+def test_generated_disks_have_used_up_their_epochs():
+    assert "7 epochs (up to 2 leader changes)" in describe_bounds(DiskScope())
