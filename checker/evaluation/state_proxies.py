@@ -238,12 +238,14 @@ class CellNode(SchemaNode):
             "value": value,
             "_value": value,
             "view": lambda proxy, function, /, *args: proxy._accessor_.project(index, function, args),
-            "apply": lambda proxy, function, /, *args: proxy._accessor_.apply(index, function, args),
-            "__setattr__": _set_cell_attribute,
+            "_apply": lambda proxy, function, /, *args: proxy._accessor_.apply(index, function, args),
+            "__setattr__": lambda proxy, name, value: _set_cell_attribute(cls, proxy, name, value),
             "_take_snapshot": lambda proxy: instantiate(
                 type(proxy), {"_accessor_": proxy._accessor_.snapshot()}
             ),
         }
+        if cls.apply is Cell.apply:
+            namespace["apply"] = namespace["_apply"]
         if issubclass(cls, DictCell):
             plain_class = type(cls._empty_)
             namespace |= {
@@ -346,7 +348,7 @@ def _describe_dict(template: dict[Any, Any]) -> str:
     return f"an instance of {type(template).__name__}{factory}, as in the initial state"
 
 
-def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
+def _set_cell_attribute(cls: Any, proxy: Any, name: str, value: Any) -> None:
     """Implement ``__setattr__`` for cell proxies: only ``value`` may be assigned."""
     if name != "value":
         raise ContractError(
@@ -354,7 +356,7 @@ def _set_cell_attribute(proxy: Any, name: str, value: Any) -> None:
             where=locate_caller(),
             remedy="a cell stores only its .value; keep other data in a field of the enclosing dataclass",
         )
-    type(proxy).value.fset(proxy, value)
+    cls.__setattr__(proxy, name, value)
 
 
 def _reject_key_change(*_args: Any, **_kwargs: Any) -> NoReturn:

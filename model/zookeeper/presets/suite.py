@@ -212,6 +212,9 @@ SCOPES = (
     SuiteScope("vote by vote, two writes", _SAFETY | {"transactions": 2}),
     SuiteScope("two crashes, liveness", {"crashes": 2}, base=zookeeper.model),
     SuiteScope("vote by vote, liveness", {}),
+    SuiteScope(
+        "a missed epoch, two crashes", _COARSEST | _SAFETY | _COLD | {"crashes": 2, "transactions": 2}
+    ),
     SuiteScope("two writes, two crashes", _ABSTRACT | {"crashes": 2, "transactions": 2}),
     # After the others, whose counterexamples are known to be reachable.
     SuiteScope(

@@ -2,6 +2,7 @@
 
 import copy
 import sys
+from contextlib import suppress
 from random import Random
 
 import pytest
@@ -9,14 +10,17 @@ import pytest
 import zabcheck
 from tests.model.zookeeper.test_remedies import COARSE, Run
 from zabcheck.checker import Options
+from zabcheck.checker.dsl.declarations import Transition
 from zabcheck.checker.dsl.primitives import try_step
 from zabcheck.checker.stepping.stepper import Stepper
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.model.zookeeper.catalog.switches import NEWLEADER_STEPS, Sync
 from zabcheck.model.zookeeper.protocol import threads
 from zabcheck.model.zookeeper.random_options import draw_options
+from zabcheck.model.zookeeper.state.log import DurableHistory, Stored
 from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
+from zabcheck.model.zookeeper.state.writes import WriteFailedError
 
 
 def read_files(me):
@@ -129,6 +133,58 @@ def test_a_plain_assignment_in_an_edited_handler_is_a_durable_write(monkeypatch)
     monkeypatch.setattr(threads, "acknowledge", acknowledge_and_raise_epoch)
     (crashed,) = list_outcomes(run, "crash_during(3, leader_process_request, ⟨3⟩)", 3)
     assert (crashed.role, crashed.current_epoch, str(crashed.disk.zxid)) == (Role.DOWN, 2, "2.1")
+
+
+def wipe(_stored):
+    return Stored()
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda me: setattr(me.disk, "value", Stored()),
+        lambda me: me.disk.apply(wipe),
+        lambda me: setattr(me, "disk", DurableHistory()),
+    ],
+    ids=["value", "apply", "field"],
+)
+def test_any_change_of_the_disk_is_a_durable_write(write, monkeypatch):
+    run = start_serving()
+    monkeypatch.setattr(threads, "acknowledge", lambda me, _txn, _out: write(me))
+    (crashed,) = list_outcomes(run, "crash_during(3, leader_process_request, ⟨3⟩)", 3)
+    assert (crashed.role, str(crashed.disk.zxid)) == (Role.DOWN, "2.1")
+
+
+def test_a_handler_cannot_catch_a_crash(monkeypatch):
+    def raise_epoch(me, _txn, _out):
+        with suppress(Exception):
+            me.current_epoch += 1
+
+    run = start_serving()
+    monkeypatch.setattr(threads, "acknowledge", raise_epoch)
+    (crashed,) = list_outcomes(run, "crash_during(3, leader_process_request, ⟨3⟩)", 3)
+    assert (crashed.role, crashed.current_epoch) == (Role.DOWN, 2)
+
+
+def test_a_handler_that_catches_a_failed_snapshot_keeps_the_server_alive(monkeypatch):
+    def take_snapshot(me, _txn, _out):
+        with suppress(WriteFailedError):
+            me.disk.take_snapshot(me.tree.value)
+
+    run = start_serving(write_failures=1)
+    monkeypatch.setattr(threads, "acknowledge", take_snapshot)
+    (leader,) = list_outcomes(run, "fail_during(3, leader_process_request, ⟨3⟩)", 3)
+    assert leader.role is Role.LEADING
+
+
+def test_a_crash_interrupts_a_step_that_a_preset_adds(monkeypatch):
+    def raise_both_epochs(state):
+        state.servers[1].accepted_epoch += 1
+        state.servers[1].current_epoch += 1
+
+    monkeypatch.setitem(model.transitions, "added", Transition("added", raise_both_epochs, None))
+    (crashed,) = list_outcomes(start_serving(), "crash_during(1, added, ⟨⟩)", 1)
+    assert (crashed.role, crashed.accepted_epoch, crashed.current_epoch) == (Role.DOWN, 3, 2)
 
 
 def test_a_step_with_one_write_is_not_interrupted():

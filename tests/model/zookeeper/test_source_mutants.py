@@ -59,6 +59,9 @@ def check_mutant(folder, edits, *arguments):
 @pytest.mark.long_except(
     "sole-voter-commits-before-log",
     "joiner-cannot-restart",
+    "follower-acks-before-log",
+    "leader-acks-before-log",
+    "ackepoch-before-epoch-file",
     "txn-log-starts-late",
     "txn-log-gap-by-length",
     "snapshot-guard-compares-epochs",
