@@ -57,9 +57,8 @@ def test_workflows_action_and_manual_use_the_same_versions() -> None:
     assert shared == [(repository, majors[repository]) for repository, _ in shared]
 
 
-def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> None:
+def test_scheduled_workflow_runs_the_long_targets_with_the_required_python() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    supported = re.findall(r"Python :: (3\.\d+)", "\n".join(project["classifiers"]))
     workflow = yaml.safe_load((ROOT / ".github/workflows/scheduled.yml").read_text(encoding="utf-8"))
     assert workflow["jobs"]["long"]["strategy"]["matrix"] == {
         "target": [
@@ -73,8 +72,10 @@ def test_scheduled_workflow_uses_the_oldest_and_newest_supported_python() -> Non
             "lint-macos",
             "check",
         ],
-        "python": [supported[0], supported[-1]],
     }
+    version = (ROOT / ".python-version").read_text(encoding="utf-8").strip()
+    assert project["requires-python"] == f">={version}"
+    assert workflow["jobs"]["long"]["container"].startswith(f"python:{version}-")
 
 
 def make_walks(result: Path, *variables: str) -> subprocess.CompletedProcess[str]:

@@ -184,8 +184,7 @@ def test_release_lists_open_and_unmodeled_bugs(zabcheck) -> None:
     assert {"ZOOKEEPER-2354", "reconfig-leader-removed"} <= set(release["bugs"])
     assert release["unmodeled_bugs"] == [
         *("replay-unlinks-znode", "replay-fails-on-acl", "replay-breaks-acl"),
-        *("power-loss", "trunc-overwrites-snapshot", "stale-handler-lowers-epoch"),
-        *("interrupted-trunc-leaves-gap", "read-only-serves-discarded", "ZOOKEEPER-5088"),
+        *("power-loss", "read-only-serves-discarded", "ZOOKEEPER-5088"),
         *("ZOOKEEPER-4409", "ZOOKEEPER-2332", "ZOOKEEPER-4708"),
     ]
 

@@ -9,7 +9,7 @@ import pytest
 
 import zabcheck
 from tests.model.zookeeper.test_remedies import COARSE, Run
-from zabcheck.checker import Options
+from zabcheck.checker import Options, require
 from zabcheck.checker.dsl.declarations import Transition
 from zabcheck.checker.dsl.primitives import try_step
 from zabcheck.checker.stepping.stepper import Stepper
@@ -179,11 +179,14 @@ def test_a_handler_that_catches_a_failed_snapshot_keeps_the_server_alive(monkeyp
 
 def test_a_crash_interrupts_a_step_that_a_preset_adds(monkeypatch):
     def raise_both_epochs(state):
+        require(state.servers[3].disk.zxid.epoch == 2)
         state.servers[1].accepted_epoch += 1
         state.servers[1].current_epoch += 1
 
     monkeypatch.setitem(model.transitions, "added", Transition("added", raise_both_epochs, None))
-    (crashed,) = list_outcomes(start_serving(), "crash_during(1, added, ⟨⟩)", 1)
+    run = start_serving()
+    run.take("leader_process_request(3)")
+    (crashed,) = list_outcomes(run, "crash_during(1, added, ⟨⟩)", 1)
     assert (crashed.role, crashed.accepted_epoch, crashed.current_epoch) == (Role.DOWN, 3, 2)
 
 

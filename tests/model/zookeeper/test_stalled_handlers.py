@@ -167,4 +167,4 @@ def test_option_adds_no_state_or_step_when_zero() -> None:
 
 
 def test_reference_servers_decline_the_replay() -> None:
-    assert "no ACK is late" in explain_unsupported(Scope(late_acks=1))
+    assert "no handler stalls" in explain_unsupported(Scope(late_acks=1))

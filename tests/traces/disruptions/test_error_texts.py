@@ -236,7 +236,8 @@ def test_later_epoch_is_a_sign_only_without_a_lost_disk(case, expected, tmp_path
 # The text in the signs of these bugs is no error that a report quotes, or a rule names the bug from other evidence.
 WITHOUT_PATTERN = """ZOOKEEPER-1419 ZOOKEEPER-4685 unapplied-diff ZOOKEEPER-5094 trunc-of-committed ZOOKEEPER-3642
 ZOOKEEPER-4882 ZOOKEEPER-1549 snapshot-during-shutdown trunc-after-snap overwritten-snapshot reconfig-stalls-election
-restore-undone torn-multi trunc-overwrites-snapshot interrupted-trunc-leaves-gap"""
+restore-undone torn-multi trunc-overwrites-snapshot interrupted-trunc-leaves-gap failed-write-reuses-epoch
+promoted-observer-truncates"""
 
 
 def test_every_logged_sign_in_the_catalog_is_considered():
