@@ -184,7 +184,7 @@ CAUGHT = [
     Caught("stale-handler-lowers-epoch", "EpochsMonotone", {}, 15, 18456),
     Caught("failed-write-reuses-epoch", "Leadership2", {}, 17, 18009),
     Caught("failed-write-reuses-epoch", "EpochFiles", {}, 8, 749),
-    Caught("failed-write-reuses-epoch", "DurableReply", {}, 1, 1),
+    Caught("failed-write-reuses-epoch", "DurableReply", {}, 6, 194),
     Caught("promoted-observer-truncates", "CommitConsistency", {}, 34, 20968),
     Caught("reconfig-old-quorum-epoch", "EpochReserved", {"crashes": 1}, 1, 7, long=True),
     Caught("ZOOKEEPER-1783", "ConfigurationCurrent", {}, 12, 1211),
