@@ -84,6 +84,7 @@ sys.modules["_scproxy"] = SimpleNamespace(_get_proxy_settings=dict, _get_proxies
 for module, pattern in LINUX_ONLY.items():
     for name in filter(re.compile(pattern).fullmatch, dir(module)):
         delattr(module, name)
+os.process_cpu_count = os.cpu_count  # as without sched_getaffinity
 sys.modules.pop("selectors", None)  # it has chosen epoll
 OPENERS = (io.open, os.open)
 builtins.open = io.open = hide_linux_files(io.open)

@@ -46,7 +46,7 @@ def test_divergence_is_shrunk_and_can_be_replayed(
     with monkeypatch.context() as patched:
         patched.setattr(replay, "_await_agreement", diverge_after_crash)
         found = zabcheck(
-            "conform", "--walks", 1, "--seed", 1057, "--steps", 2, "--json", file
+            "conform", "--walks", 1, "--seed", 1319, "--steps", 2, "--json", file
         )  # elect, crash
         replayed = zabcheck("replay", file, "--on", "apache")
     assert (found.status, replayed.status) == (1, 1), (found, replayed)

@@ -12,6 +12,7 @@ import subprocess
 import sys
 import termios
 import time
+import warnings
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -235,7 +236,9 @@ def test_executes_commands_from_the_control_socket(
 @pytest.fixture
 def terminal(tmp_path: Path) -> Iterator[int]:
     """A pseudo-terminal attached to ``zabcheck run``, which is stopped afterwards."""
-    process, screen = pty.fork()
+    # The worker has threads, but the child takes none of their locks before it calls exec.
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        process, screen = pty.fork()
     if not process:
         termios.tcsetwinsize(0, (24, 80))
         os.environ |= {"TERM": "xterm", "TMPDIR": str(tmp_path)}

@@ -281,6 +281,7 @@ def test_party_lists_its_members(failover: Failover) -> None:
     assert set(parties[1]) == {"0", "1"}
 
 
+@pytest.mark.filterwarnings("ignore:datetime.datetime.utcnow:DeprecationWarning:kazoo")
 def test_a_lease_is_kept(failover: Failover) -> None:
     first, second, third = failover.clients
     hour = timedelta(hours=1)
