@@ -16,9 +16,7 @@ change runs but violate no guarantee, and the rest may do harm. That file lists 
 the sample.
 
 The searches take 334 of the 390 branches in `protocol/` and `state/storage.py`;
-tests/model/zookeeper/untaken_branches.toml has the others. The score of the harmful changes in blind_mutants.toml, in
-the same folder, omits the search from generated disks on three servers. That search was designed with the twentieth
-change in view, and rejects it.
+tests/model/zookeeper/untaken_branches.toml has the others. These figures are of 0.7.0.
 """
 
 from __future__ import annotations

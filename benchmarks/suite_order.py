@@ -1,6 +1,6 @@
 """Orders the searches of the standard suite by the bugs and mutants that each rejects per CPU second.
 
-python benchmarks/suite_order.py --results run.jsonl   # keeps each measurement; the same command continues the run
+python benchmarks/suite_order.py [--results FILE]   # takes hours; the same command continues the run
 
 The first search stays first, and those of generated disks and of refinement stay last. Each next one is that which
 rejects the most of the remaining faults, divided by its CPU time on the unchanged model. A fault that loses a write, or
@@ -134,7 +134,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--results", type=Path, required=True, metavar="FILE")
+    parser.add_argument("--results", type=Path, default=Path(".suite_order.jsonl"), metavar="FILE")
     measurements, faults = Measurements(parser.parse_args().results), list(list_faults())
     numbers = [
         number for number, scope in enumerate(SCOPES) if not scope.refines and scope.base.name != DISKS
