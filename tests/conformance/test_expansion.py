@@ -60,10 +60,10 @@ def test_restarted_leader_sends_snap_in_place_of_diff():
     )
 
 
-@pytest.mark.parametrize("fault", ["crash_during", "fail_during"])
-def test_refuses_an_interruption_that_the_harness_cannot_make(fault):
+@pytest.mark.parametrize(("fault", "choices"), [("crash_during", "1"), ("fail_during", "0,1")])
+def test_refuses_an_interruption_that_the_harness_cannot_make(fault, choices):
     stepper = Stepper(model, model.scope(storage="fine", discovery="coarse", history=0, write_failures=1))
-    taken = stepper.take_step(stepper.initial[0], f"{fault}(3, elect, ⟨3, ⟨2, 3⟩⟩) #1")
+    taken = stepper.take_step(stepper.initial[0], f"{fault}(3, elect, ⟨3, ⟨2, 3⟩⟩) #{choices}")
     with pytest.raises(UsageError, match=rf"step 1, {fault}.* cannot be replayed on Apache ZooKeeper"):
         expand_run(stepper.evaluator, [taken.step], [stepper.initial[0], taken.state])
 

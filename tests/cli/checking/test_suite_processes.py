@@ -325,6 +325,7 @@ def test_an_interrupt_stops_the_running_scopes_and_starts_no_other(run_scripts):
     assert set(read_started()) <= set("ab")
 
 
+@pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 def test_the_processes_end_if_the_main_process_is_killed(run_scripts):
     def hang(_query):
         time.sleep(2 * TIMEOUT)

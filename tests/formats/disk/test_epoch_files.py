@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from os.path import commonprefix
 from typing import TYPE_CHECKING
 
 import pytest
@@ -124,7 +123,7 @@ def test_arbitrary_bytes_parse_or_raise_unreadable(data: bytes) -> None:
     try:
         assert -(2**63) <= epoch_files.read_long(source_from_bytes("f", data)) < 2**63
     except UnreadableError as error:
-        assert str(error).startswith(commonprefix(list_parse_errors()))  # noqa: PT017, RUF071 - not paths
+        assert str(error).startswith("f: expected a number on the first line, ")  # noqa: PT017
         assert str(error).isprintable()  # noqa: PT017
 
 

@@ -28,6 +28,8 @@ FAULT_PROBABILITY = 0.04
 RESHUFFLE_PROBABILITY = 0.2
 CORRECT_STEPS = 150
 CORRECT_BOUNDS = {"release": "fixed", "transactions": 3, "epochs": 7, "crashes": 3}
+# Only the runs of this scope crash within a step, so that the seeds of the others keep their recorded cases.
+INTERRUPTED = "interrupted steps"
 CORRECT_SCOPES = {
     "crashes": {},
     "partitions": {"crashes": 1, "partitions": 2},
@@ -38,6 +40,7 @@ CORRECT_SCOPES = {
     "five servers": {"servers": 5, "grain": "coarse", "partitions": 1},
     "vote by vote": {"election": "fine", "grain": "coarse", "rounds": 9, "partitions": 1},
     "no history": {"history": 0, "partitions": 1},
+    INTERRUPTED: {"grain": "coarse", "storage": "fine"},
 }
 
 
@@ -133,10 +136,18 @@ def start_run(scope: Scope, initial: int = 0) -> Run:
     return Run(evaluator, (), (evaluator.initial[initial],))
 
 
-def walk(run: Run, random: Random, length: int, fault_probability: float = FAULT_PROBABILITY) -> Run:
+def walk(
+    run: Run,
+    random: Random,
+    length: int,
+    fault_probability: float = FAULT_PROBABILITY,
+    *,
+    interrupts: bool = False,
+) -> Run:
     """Continue ``run`` with up to ``length`` random steps that change the state."""
     evaluator, path, states = run.evaluator, list(run.path), list(run.states)
-    instances = random.sample(evaluator.selection.transitions, len(evaluator.selection.transitions))
+    allowed = [each for each in evaluator.selection.transitions if interrupts or each.name != "crash_during"]
+    instances = random.sample(allowed, len(allowed))
     for _ in range(length):
         if random.random() < RESHUFFLE_PROBABILITY:
             random.shuffle(instances)
@@ -184,4 +195,6 @@ def make_correct_run(name: str, seed: int) -> Run:
     """Return a random run of the release ``fixed``."""
     random = Random(f"{name} {seed}")
     start = start_run(Scope(**CORRECT_BOUNDS | CORRECT_SCOPES[name]))
-    return walk(start, random, random.randint(CORRECT_STEPS // 3, CORRECT_STEPS))
+    return walk(
+        start, random, random.randint(CORRECT_STEPS // 3, CORRECT_STEPS), interrupts=name == INTERRUPTED
+    )

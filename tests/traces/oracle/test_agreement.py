@@ -83,7 +83,7 @@ def test_a_server_restarts_from_a_log_that_is_out_of_order(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.long_except("coarse threads", "snapshots")
+@pytest.mark.long_except("coarse threads", "snapshots", "interrupted steps")
 @pytest.mark.parametrize("scope", CORRECT_SCOPES)
 def test_p1s_holds_if_a_correct_run_carries_a_commit(scope, tmp_path):
     runs = (make_correct_run(scope, seed) for seed in range(100))
