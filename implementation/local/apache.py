@@ -88,7 +88,8 @@ def build_java_command(conf_dir: str, config_path: str, jars: Sequence[str | Pat
     options = ["-Djava.net.preferIPv4Stack=true", "-Dzookeeper.preAllocSize=64"]
     options += list_logging_flags(conf_dir)
     # Debian's Snappy has its native library here, where only Debian's own Java looks.
-    options += [f"-Djava.library.path={folder}" for folder in Path("/usr/lib").glob("*/jni")]
+    if folders := sorted(map(str, Path("/usr/lib").glob("*/jni"))):
+        options.append(f"-Djava.library.path={':'.join(folders)}")
     classpath = ":".join(map(str, jars))  # jars only: a directory would disable class data sharing
     return [
         *java,
