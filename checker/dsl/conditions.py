@@ -305,7 +305,7 @@ def _collects_conditions(origin: Origin, origins: list[Origin], value: object, h
         node = node.args[0]
     if isinstance(node, COMPREHENSIONS):
         # `{**part for part in parts}` has only a key.
-        element = node.value or node.key if isinstance(node, ast.DictComp) else node.elt
+        element = (node.value or node.key) if isinstance(node, ast.DictComp) else node.elt
         # [n for n in nodes if ...] selects members; it is true if there is one.
         is_filtered = any(generator.ifs for generator in node.generators)
         is_selection = isinstance(element, ast.Constant) or (is_filtered and isinstance(element, ast.Name))

@@ -312,7 +312,7 @@ def _make_metaclass(base: type) -> type:
 def _get_member(node: Any, key: Any) -> Any:
     """Return an item of a mapping or an attribute of another object, or `MISSING`. No default is inserted."""
     if isinstance(node, Mapping):
-        return node[key] if key in node else MISSING
+        return node[key] if key in node else MISSING  # get() would insert into a defaultdict's proxy
     return getattr(node, key, MISSING) if isinstance(key, str) else MISSING
 
 
