@@ -66,7 +66,10 @@ JVM_OPTIONS = (
 
 
 class DebuggableProcesses(ApacheEnsemble):
-    """Apache ZooKeeper processes that start suspended and wait for a JDWP connection."""
+    """Apache ZooKeeper processes that connect to zabcheck's debugger and start suspended.
+
+    Whoever is connected to a debug agent can run code as this user, so no agent listens.
+    """
 
     def __init__(self, layout: EnsembleLayout, jars: Path) -> None:
         super().__init__(layout, jars)
@@ -76,9 +79,8 @@ class DebuggableProcesses(ApacheEnsemble):
                 hint=f"use the jars of release {MIN_RELEASE} or later",
             )
         self._archive_options = list_archive_options(jars)
-        self.debug_ports = dict(
-            zip(layout.sids, free_ports(len(layout.sids), besides=layout.ports()), strict=True)
-        )
+        # Open until the servers have exited. Otherwise another user could bind a port, and an agent connect to it.
+        self.debug_listeners: dict[int, socket.socket] = {}
         # Once set, servers start without the debug agent.
         self.is_detached = False
 
@@ -86,12 +88,7 @@ class DebuggableProcesses(ApacheEnsemble):
         """Return the server's Java command line, with the debug agent and the replay's JVM options."""
         command = super().command(sid)
         position = command.index("-cp")  # insert last, because a repeated JVM option overrides earlier ones
-        address = f"{HOST}:{self.debug_ports[sid]}"
-        agent = (
-            []
-            if self.is_detached
-            else [f"-agentlib:jdwp=transport=dt_socket,server=y,suspend=y,quiet=y,address={address}"]
-        )
+        agent = [] if self.is_detached else [self._prepare_debug_agent(sid)]
         hosts = self.layout.write_hosts_file(sid) if isinstance(self.layout, AliasedLayout) else []
         return [
             *command[:position],
@@ -101,6 +98,22 @@ class DebuggableProcesses(ApacheEnsemble):
             *JVM_OPTIONS,
             *command[position:],
         ]
+
+    def _prepare_debug_agent(self, sid: int) -> str:
+        """Listen for the debug agent of a server, and return the JVM option that loads the agent."""
+        if sid not in self.debug_listeners:
+            (port,) = free_ports(1, besides=self.layout.ports())
+            self.debug_listeners[sid] = socket.create_server((HOST, port))
+        _, port = self.debug_listeners[sid].getsockname()
+        return f"-agentlib:jdwp=transport=dt_socket,server=n,suspend=y,quiet=y,address={HOST}:{port}"
+
+    def close(self) -> None:
+        """Kill all servers, and stop listening for their debug agents."""
+        for sid in self.pids:  # a JVM that still waits for its debugger ignores SIGTERM
+            self.kill(sid)
+        self.stop()
+        for listener in self.debug_listeners.values():
+            listener.close()
 
     def is_running(self, sid: int) -> bool:
         """Return whether the server's process is alive."""
@@ -173,11 +186,10 @@ class DebuggedEnsemble:
             else None
         )
         for sid in sids:
-            port = self.processes.debug_ports[sid]
             try:
                 self.servers[sid] = DebuggedServer(
                     sid,
-                    port,
+                    self.processes.debug_listeners[sid],
                     lambda sid=sid: self.processes.is_running(sid),  # type: ignore[misc]
                     extra_breakpoints,
                     self.start_timer,
@@ -322,8 +334,6 @@ class DebuggedEnsemble:
         """Kill all servers and close the clients."""
         for sid in list(self.servers):
             self.kill(sid)
-        for sid in self.processes.pids:  # a JVM that still waits for its debugger ignores SIGTERM
-            self.processes.kill(sid)
-        self.processes.stop()
+        self.processes.close()
         self._reaper.close()
         self.writer.close()

@@ -13,7 +13,7 @@ import socket
 import struct
 import threading
 import time
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cache
@@ -41,7 +41,7 @@ SKIPPED_MODIFIERS = 0x0100 | 0x0400 | 0x1000
 STATIC = 0x0008
 # `struct` format by JDWP type tag. Every other tag denotes an object id.
 PRIMITIVE_FORMATS = {"B": "b", "Z": "?", "C": "H", "S": "h", "I": "i", "J": "q", "F": "f", "D": "d"}
-# Seconds to wait for the JVM to accept the connection, to start, or to reply.
+# Seconds to wait for the JVM to connect, to start, or to reply.
 JDWP_TIMEOUT = 60.0
 
 
@@ -171,14 +171,14 @@ class BreakpointHit:
 
 
 class JdwpClient:
-    """A debugger connection to a JVM that was started with ``server=y,suspend=y``.
+    """A debugger connection from a JVM that was started with ``server=n,suspend=y`` and the address of ``listener``.
 
     One background thread reads packets. A second one handles events, because breakpoint conditions send commands
     and wait for their replies.
     """
 
-    def __init__(self, host: str, port: int, is_running: Callable[[], bool]) -> None:
-        self._socket = _connect(host, port, is_running)
+    def __init__(self, listener: socket.socket, is_running: Callable[[], bool]) -> None:
+        self._socket = _accept(listener, is_running)
         self._file = self._socket.makefile("rb")
         self._packet_ids = itertools.count(1)
         self._replies: dict[int, queue.SimpleQueue[tuple[int, bytes] | None]] = {}
@@ -563,16 +563,17 @@ class JdwpClient:
         self._resume_thread(thread)
 
 
-def _connect(host: str, port: int, is_running: Callable[[], bool]) -> socket.socket:
-    """Connect and complete the JDWP handshake, retrying until the JVM listens, exits or times out."""
+def _accept(listener: socket.socket, is_running: Callable[[], bool]) -> socket.socket:
+    """Accept connections until one completes the JDWP handshake, or the JVM exits or times out."""
     deadline = time.monotonic() + JDWP_TIMEOUT
+    listener.settimeout(0.05)
     while is_running() and time.monotonic() < deadline:
-        with suppress(OSError):
-            connection = socket.create_connection((host, port), timeout=JDWP_TIMEOUT)
+        with suppress(OSError), ExitStack() as on_failure:
+            connection = on_failure.enter_context(listener.accept()[0])
+            connection.settimeout(JDWP_TIMEOUT)
             connection.sendall(HANDSHAKE)
             if connection.recv(len(HANDSHAKE), socket.MSG_WAITALL) == HANDSHAKE:
                 connection.settimeout(None)
+                on_failure.pop_all()
                 return connection
-            connection.close()
-        time.sleep(0.05)
-    raise DebuggerError("cannot connect to the JVM's debug agent")
+    raise DebuggerError("the JVM's debug agent did not connect")

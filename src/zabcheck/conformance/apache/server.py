@@ -14,6 +14,7 @@ from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
+    import socket
     from collections.abc import Callable
 
 # Seconds after which a thread is assumed never to reach a breakpoint.
@@ -51,14 +52,14 @@ class DebuggedServer:
     def __init__(
         self,
         sid: int,
-        port: int,
+        listener: socket.socket,
         is_running: Callable[[], bool],
         extra_breakpoints: Callable[[DebuggedServer], dict[str, Breakpoint]] | None,
         start_timer: Callable[[float], Callable[[], bool]] = start_wall_timer,
     ) -> None:
         self.sid, self.will_lead, self.stops_in_snapshot = sid, False, False
         self._start_timer = start_timer
-        self.vm = vm = JdwpClient("127.0.0.1", port, is_running)
+        self.vm = vm = JdwpClient(listener, is_running)
         # Learner sid by ``LearnerHandler`` object id; 0 for a handler that has been replaced.
         self.learner_by_handler: dict[int, int] = {}
         # Log threads (``SyncThread``) that have outlived their server object (ZOOKEEPER-4712).
