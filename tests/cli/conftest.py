@@ -21,7 +21,7 @@ from zabcheck.conformance.apache.cds_archive import get_archive_path
 from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 ROOT = Path(__file__).parents[2]
 TWO_PHASE_COMMIT = str(ROOT / "tests/model/two_phase_commit.py")
@@ -96,8 +96,12 @@ def zabcheck(capsys: pytest.CaptureFixture[str]) -> Callable[..., Outcome]:
 
 
 @pytest.fixture
-def start() -> Callable[..., subprocess.Popen[str]]:
-    """Start a command in a subprocess, optionally with the file descriptor ``closed`` closed."""
+def start() -> Iterator[Callable[..., subprocess.Popen[str]]]:
+    """Start a command in a subprocess, optionally with the file descriptor ``closed`` closed.
+
+    A process that outlives its test is killed, because its open pipes would fail a later test.
+    """
+    started = []
 
     def run(*arguments: object, closed: int | None = None, **options: object) -> subprocess.Popen[str]:
         def prepare() -> None:
@@ -105,15 +109,20 @@ def start() -> Callable[..., subprocess.Popen[str]]:
                 os.close(closed)
 
         pipes: dict[str, Any] = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options}
-        return subprocess.Popen(
+        process = subprocess.Popen(
             [sys.executable, "-m", "zabcheck", *map(str, arguments)],
             env={**os.environ, "PYTHONPATH": str(ROOT / "src")},
             text=True,
             preexec_fn=prepare,  # noqa: PLW1509 - the tests have one thread
             **pipes,
         )
+        started.append(process)
+        return process
 
-    return run
+    yield run
+    for process in started:
+        with process:
+            process.kill()
 
 
 @pytest.fixture

@@ -41,11 +41,12 @@ def count(s):
     s.n += 1
 """
 
+# If a signal arrives just before a sleep begins, CPython runs its handler only after that sleep.
 STUCK = """
 import time
-from contextlib import suppress
 print("begun", flush=True)
-time.sleep(60)
+while True:
+    time.sleep(0.05)
 """
 
 # Ctrl-C gives a partial result only after the first progress report, which is normally timed.
