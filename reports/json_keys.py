@@ -304,11 +304,11 @@ BUG: Keys = (
     "needs",
     "caught_by",
     "source",
-    "affects",
+    JsonKey("affects", attribute="cataloged_ranges"),
     "harm",
     "trigger",
     "sign",
-    *("faults", "precondition", "feature", "requirements", JsonKey("action", attribute="advice")),
+    *("faults", "precondition", "feature", "requirements"),
     *("fixed_in", "is_open", "url", "harms_data", "affected", "history", "aliases"),
 )
 

@@ -82,7 +82,7 @@ class Verification:
     def print_row(self, label: str, *cells: Text | str, indent: int = 2) -> None:
         """Print a line of a table with two columns of results."""
         line = Text(f"{' ' * indent}{label}", "" if indent else "bold")
-        for column, cell in zip((42, 59), cells, strict=False):
+        for column, cell in zip((42, 60), cells, strict=False):
             line.pad_right(max(column - len(line), 1))
             line.append(cell)
         self.console.print(line, soft_wrap=True)

@@ -135,8 +135,8 @@ def test_a_voter_that_every_quorum_needs_cannot_rejoin_to_be_truncated():
 
 @pytest.mark.servers
 def test_five_apache_servers_lose_the_write(tmp_path):
-    jars = require_build("3.9.5")
-    _, query, result = next(replay_known_bugs("3.9.5", FIVE.write(tmp_path)))
+    jars = require_build("3.10.0")
+    _, query, result = next(replay_known_bugs("3.10.0", FIVE.write(tmp_path)))
     run = replay_trace(query.model, query.varied_scope, result.counterexample)
     (folder := tmp_path / "servers").mkdir()
     replayed = replay_counterexample(run.evaluator, run.path, run.states, folder, jars, run.result.trace)

@@ -12,14 +12,14 @@ from zabcheck.reports.commands.releases import (
     CATALOG_NOTE,
     DATA_HARM_PHRASE,
     describe_bug,
-    describe_upgrade,
+    describe_upgrades,
     print_advice,
-    serialize_upgrade,
+    serialize_upgrades,
 )
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.tty.console import print_wrapped
 from zabcheck.reports.tty.summary import Field, Summary, label_warnings
-from zabcheck.traces.results.release_check import NO_ACTION, UPGRADE_ACTION
+from zabcheck.traces.results.release_check import NO_ACTION
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.release_check import Exposure, ReleaseCheck, Upgrade
 
 REPLAYED_MARK = "!"
+# The key under which the default screen groups the bugs that only an upgrade addresses.
+UPGRADE = "upgrade"
 DETAILS = Field("Details", "add --verbose, or run `zabcheck bugs NAME`")
 
 
@@ -38,7 +40,7 @@ def serialize_release_check(result: ReleaseCheck) -> dict[str, Any]:
         describe_bug(each.bug, result.release) | {"status": each.status, "exclusion": each.exclusion}
         for each in result.exposures
     ]
-    return {"all_bugs": bugs, "upgrade": serialize_upgrade(result.upgrade)}
+    return {"all_bugs": bugs, "upgrade": serialize_upgrades(result.upgrades)}
 
 
 def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, str]] = ()) -> Summary:
@@ -47,15 +49,16 @@ def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, 
     by_action: dict[str, list[Exposure]] = {}
     for each in possible:
         if each.bug.harms_data:
-            by_action.setdefault(each.bug.advice, []).append(each)
-    has_own_upgrade_line = possible and not (result.upgrade and UPGRADE_ACTION in by_action)
+            needs_upgrade = each.bug.action == NO_ACTION and each.bug.find_upgrade(result.release)
+            by_action.setdefault(UPGRADE if needs_upgrade else each.bug.action, []).append(each)
+    has_own_upgrade_lines = possible and UPGRADE not in by_action
     return Summary(
         result.verdict,
         _describe_verdict(result),
         label_warnings(result.warnings),
-        lambda console: _print_actions(console, by_action, result.upgrade),
+        lambda console: _print_actions(console, by_action, result.upgrades),
         (
-            *([describe_upgrade(result.upgrade)] if has_own_upgrade_line else []),
+            *(describe_upgrades(result.upgrades) if has_own_upgrade_lines else []),
             _count_other_bugs(result, possible),
             DETAILS,
         ),
@@ -76,7 +79,7 @@ def detail_release_check(result: ReleaseCheck) -> Summary:
         _describe_verdict(result),
         (
             *label_warnings(result.warnings),
-            *((Field("Known bugs", count), describe_upgrade(result.upgrade)) if bugs else ()),
+            *((Field("Known bugs", count), *describe_upgrades(result.upgrades)) if bugs else ()),
         ),
         lambda console: print_advice(console, bugs),
         (Field("Excluded", _describe_exclusions(result.exposures)), CATALOG_NOTE),
@@ -90,7 +93,9 @@ def _describe_verdict(result: ReleaseCheck) -> str:
     return f"{result.subject}: {result.reason}"
 
 
-def _print_actions(console: Console, by_action: dict[str, list[Exposure]], upgrade: Upgrade | None) -> None:
+def _print_actions(
+    console: Console, by_action: dict[str, list[Exposure]], upgrades: Sequence[Upgrade]
+) -> None:
     """Print each action with the bugs that it addresses, and then the bugs that have none."""
     if not by_action:
         return
@@ -100,14 +105,30 @@ def _print_actions(console: Console, by_action: dict[str, list[Exposure]], upgra
         heading.append(f" ({REPLAYED_MARK} reproduced; the others may apply)", style="not bold dim")
     print_wrapped(console, heading, indent=0, hanging=2)
     for action, group in by_action.items():
-        if action != NO_ACTION:
-            text = _describe_upgrade_action(upgrade) if upgrade and action == UPGRADE_ACTION else action
-            print_wrapped(console, Text(f"- {text[0].upper()}{text[1:]}"), indent=0, hanging=2)
-            print_wrapped(console, Text("; ").join(_name_by_harm(group)), indent=4, hanging=2)
+        if action == UPGRADE:
+            _print_upgrades(console, upgrades, group)
+        elif action != NO_ACTION:
+            _print_action(console, action, group)
     if NO_ACTION in by_action:
         print_wrapped(console, Text("- No action is known"), indent=0)
         for row in _name_by_harm(by_action[NO_ACTION]):
             print_wrapped(console, row, indent=4, hanging=2)
+
+
+def _print_action(console: Console, text: str, exposures: Sequence[Exposure]) -> None:
+    print_wrapped(console, Text(f"- {text[0].upper()}{text[1:]}"), indent=0, hanging=2)
+    print_wrapped(console, Text("; ").join(_name_by_harm(exposures)), indent=4, hanging=2)
+
+
+def _print_upgrades(console: Console, upgrades: Sequence[Upgrade], exposures: Sequence[Exposure]) -> None:
+    """Print each bug under the nearest upgrade that fixes it. The steps are printed once."""
+    nearer, steps = None, [upgrades[0].steps]
+    for upgrade in upgrades:
+        if fixed := [each for each in exposures if each.bug in upgrade.first_fixes]:
+            reason = [f"{nearer.release} still has the following bugs"] if nearer else []
+            _print_action(console, ". ".join((*reason, _describe_upgrade_action(upgrade), *steps)), fixed)
+            steps = []
+        nearer = upgrade
 
 
 def _describe_upgrade_action(upgrade: Upgrade) -> str:
@@ -117,7 +138,8 @@ def _describe_upgrade_action(upgrade: Upgrade) -> str:
         lambda bug: bug.harm.label if bug.faults else f"{bug.harm.label} without a fault",
     )
     added = "; ".join(f"{', '.join(bug.name for bug in bugs)} ({harm})" for harm, bugs in groups)
-    return f"upgrade to {upgrade.release}{f', but it adds {added}' if added else ''}. {upgrade.steps}"
+    target = f"{upgrade.release} and {upgrade.needs}" if upgrade.needs else upgrade.release
+    return f"Upgrade to {target}, but it adds {added}" if added else f"Upgrade to {target}"
 
 
 def _name_by_harm(exposures: Iterable[Exposure]) -> Iterator[Text]:

@@ -6,7 +6,8 @@ The functions take the commands' JSON objects, so that text and JSON have one so
 from __future__ import annotations
 
 from itertools import groupby
-from typing import TYPE_CHECKING, Any
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from rich.text import Text
 
@@ -19,7 +20,6 @@ from zabcheck.traces.results.release_check import (
     HARM_LABELS,
     NEWEST_RELEASE,
     NO_ACTION,
-    UPGRADE_ACTION,
     UPGRADE_STEPS,
 )
 
@@ -47,22 +47,30 @@ LABEL_WIDTH = len("Reproduce")
 MAX_BUG_ROWS = 8
 
 
-def describe_bug(bug: Bug, release: str = "0") -> dict[str, Any]:
+def describe_bug(bug: Bug, release: str | None = None) -> dict[str, Any]:
     """Return the JSON description of a bug, with the command that reproduces it and the remedy for ``release``."""
     not_modeled = getattr(bug, "reason", "")
     return serialize(bug, json_keys.BUG) | {
-        "affects": f"{bug.affects} (open)" if bug.is_open else bug.affects,
-        "remedy": bug.describe_fix(release),
+        "action": bug.choose_action(release),
+        "remedy": bug.describe_fix(release or "0"),
         "command": "" if not_modeled else f"zabcheck check zookeeper --bug {bug.name}",
         "not_modeled": not_modeled,
     }
 
 
-def serialize_upgrade(upgrade: Upgrade | None) -> dict[str, Any] | None:
-    if upgrade is None:
-        return None
-    fixes, adds = ([bug.name for bug in bugs] for bugs in (upgrade.fixes, upgrade.adds))
-    return {"release": upgrade.release, "fixes": fixes, "adds": adds, "steps": upgrade.steps}
+def serialize_upgrades(upgrades: Sequence[Upgrade]) -> dict[str, Any] | None:
+    """Return the nearest upgrade, with the others under ``later``."""
+    records = [
+        {
+            "release": upgrade.release,
+            "fixes": [bug.name for bug in upgrade.fixes],
+            "adds": [bug.name for bug in upgrade.adds],
+            "needs": upgrade.needs,
+            "steps": upgrade.steps,
+        }
+        for upgrade in upgrades
+    ]
+    return records[0] | {"later": records[1:]} if records else None
 
 
 def label_harm(bug: JsonObject) -> str:
@@ -104,14 +112,22 @@ def _count_data_bugs(bugs: Sequence[JsonObject]) -> int:
     return sum(bug["harms_data"] for bug in bugs)
 
 
-def describe_upgrade(upgrade: Upgrade | None) -> Field:
-    """Return the line that says what the newest cataloged release fixes and what it adds."""
-    if upgrade is None:
-        return Field("Upgrade", f"{NEWEST_RELEASE}, the newest release in the catalog, fixes none of these")
-    changes = (
-        f"{upgrade.release} fixes {_name_worst(upgrade.fixes, 2)}. It adds {_name_worst(upgrade.adds, 3)}"
-    )
-    return Field("Upgrade", f"{changes}. {upgrade.steps}")
+def describe_upgrades(upgrades: Sequence[Upgrade]) -> list[Field]:
+    """Return a line for each upgrade, with what it fixes and adds, and then a line with the steps."""
+    if not upgrades:
+        return [Field("Upgrade", "no later release in the catalog fixes any of these")]
+    lines = map(_describe_changes, upgrades, (None, *upgrades))
+    return [Field("Upgrade", text) for text in (*lines, upgrades[0].steps)]
+
+
+def _describe_changes(upgrade: Upgrade, nearer: Upgrade | None) -> str:
+    if not (upgrade.fixes or upgrade.adds):
+        return f"{upgrade.release}, the newest patch of this series, has the same cataloged bugs"
+    verb = "also fixes" if nearer and nearer.fixes else "fixes"
+    repeats_adds = nearer and nearer.adds and nearer.adds == upgrade.adds
+    added = "the same bugs" if repeats_adds else _name_worst(upgrade.adds, 3)
+    text = f"{upgrade.release} {verb} {_name_worst(upgrade.first_fixes, 2)}. It adds {added}"
+    return f"{text}, and needs {upgrade.needs}" if upgrade.needs else text
 
 
 def _name_worst(bugs: Sequence[Bug], limit: int) -> str:
@@ -120,11 +136,11 @@ def _name_worst(bugs: Sequence[Bug], limit: int) -> str:
     return join_with_and([*names, *more]) or "no cataloged bug"
 
 
-def print_release(console: Console, release: JsonObject, *, upgrade: Upgrade | None = None) -> None:
+def print_release(console: Console, release: JsonObject, upgrades: Sequence[Upgrade]) -> None:
     """Print the known bugs of a release, and what an upgrade changes."""
     bugs = release["all_bugs"]
     print_wrapped(console, Text(summarize_release(release), style="bold"), indent=0)
-    advice = [describe_upgrade(upgrade)] if bugs and (upgrade or not release["upgrade_to"]) else []
+    advice = describe_upgrades(upgrades) if bugs else []
     print_fields(console, (*label_warnings(release.get("remarks", ())), *advice), LABEL_WIDTH)
     print_advice(console, bugs)
     print_fields(console, (CATALOG_NOTE,), LABEL_WIDTH)
@@ -177,7 +193,7 @@ def print_bug(console: Console, bug: JsonObject) -> None:
     """Print one bug's symptoms, cause and affected releases, and the command that reproduces it."""
     _print_row(console, bug, bug["remedy"])
     symptoms = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
-    upgrade = [Field("Upgrade", UPGRADE_STEPS)] * (bug["action"] == UPGRADE_ACTION)
+    upgrade = [] if bug["is_open"] else [Field("Upgrade", UPGRADE_STEPS)]
     print_fields(console, (*_list_advice(bug), *upgrade, *symptoms), LABEL_WIDTH)
     if bug["url"]:
         status = (Field("Affects", bug["affected"]), Field("Issue", bug["url"]))
@@ -196,33 +212,63 @@ def print_bug(console: Console, bug: JsonObject) -> None:
         print_next_commands(console, (("Reproduce", bug["command"]),))
 
 
+class _ReleaseRow(NamedTuple):
+    name: str
+    counts: tuple[
+        int, int, int, int
+    ]  # bugs, data bugs, and the data bugs that the last upgrade fixes and adds
+    targets: str
+    worst_added: str
+    group: tuple[str, ...]  # equal for the releases that share a row of the table
+
+
+def _summarize_row(name: str, bugs: Sequence[JsonObject], upgrades: Sequence[Upgrade]) -> _ReleaseRow:
+    shown = [each for each in upgrades if each.is_patch or each.fixes_data_bug]
+    changes = (shown[-1].fixes, shown[-1].adds) if shown else ([], [])
+    fixes, adds = ([bug.name for bug in each if bug.harms_data] for each in changes)
+    worst = adds[0] if adds else ""
+    return _ReleaseRow(
+        name,
+        (len(bugs), _count_data_bugs(bugs), len(fixes), len(adds)),
+        ", ".join(each.release for each in shown),
+        worst,
+        (name.rpartition(".")[0], worst, *(each.release for each in shown if not each.is_patch)),
+    )
+
+
+def _format_span(first: object, last: object) -> str:
+    return str(first) if first == last else f"{first} to {last}"
+
+
 def print_release_table(
     console: Console,
     releases: Sequence[JsonObject],
     bugs: Mapping[str, Sequence[JsonObject]],
-    upgrades: Mapping[str, Upgrade | None] | None = None,
+    upgrades: Mapping[str, Sequence[Upgrade]],
 ) -> None:
-    """Print the bug counts of each release line, and what an upgrade changes."""
-    headline = f"Known bugs by release, and the data bugs that an upgrade to {NEWEST_RELEASE} fixes and adds"
+    """Print the bug counts of each release line, and what its upgrades change."""
+    headline = "Known bugs by release, and the data bugs that its last upgrade fixes and adds"
     print_wrapped(console, Text(headline, style="bold"), indent=0)
-    layout = "{:<17}{:<10}{:<11}{:<10}{:<9}{}"
-    heading = layout.format("Release", "Bugs", "Data bugs", "Fixes", "Adds", "Worst added bug")
+    layout = "{:<17}{:<10}{:<11}{:<22}{:<10}{}"
+    heading = layout.format("Release", "Bugs", "Data bugs", "Upgrades", "Fixes", "Adds")
     print_wrapped(console, Text(heading, style="dim"), indent=0)
-    rows: dict[tuple[str, str], list[tuple[str | int, ...]]] = {}
-    for name in (release["name"] for release in releases if release["name"] != "fixed"):
-        upgrade = (upgrades or {}).get(name)
-        changes = (upgrade.fixes, upgrade.adds) if upgrade else ([], [])
-        fixes, adds = ([bug.name for bug in each if bug.harms_data] for each in changes)
-        counts = len(bugs[name]), _count_data_bugs(bugs[name]), len(fixes), len(adds)
-        rows.setdefault((name.rpartition(".")[0] or name, "".join(adds[:1])), []).append((name, *counts))
-    for (_, worst), group in rows.items():
-        names, *columns = zip(*group, strict=True)
-        ends = ((names[0], names[-1]), *((min(column), max(column)) for column in columns))
-        cells = (" to ".join(map(str, dict.fromkeys(pair))) for pair in ends)
-        print_wrapped(console, Text(layout.format(*cells, worst)), indent=0)
+    names = (release["name"] for release in releases if release["name"] != "fixed")
+    rows = [_summarize_row(name, bugs[name], upgrades[name]) for name in names]
+    for _, members in groupby(rows, attrgetter("group")):
+        group = list(members)
+        counts = (
+            _format_span(min(column), max(column)) for column in zip(*(r.counts for r in group), strict=True)
+        )
+        total, data, fixes, adds = counts
+        span = _format_span(group[0].name, group[-1].name)
+        print_wrapped(
+            console, Text(layout.format(span, total, data, group[0].targets, fixes, adds)), indent=0
+        )
+    worst = " or ".join(dict.fromkeys(row.worst_added for row in rows if row.worst_added))
     note = (
         "Counts cover selected consensus bugs, not every ZooKeeper bug. "
         f"Data bugs can {DATA_HARM_PHRASE}. {FIXED_NOTE}"
     )
-    print_fields(console, (Field("Upgrade", UPGRADE_STEPS), Field("Note", note)), len("Details"))
+    fields = Field("Adds", f"at worst {worst}"), Field("Upgrade", UPGRADE_STEPS), Field("Note", note)
+    print_fields(console, fields, len("Details"))
     print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))

@@ -18,8 +18,14 @@ REVISION = "revision"
 _LAST_ZAB_REVISION, _LAST_ZOOKEEPER_REVISION = 3, 6
 
 _RELEASES = {"mended": "fixed"}
-# Up to release 0.5.0, a checkpoint of these releases names their predecessors, which have the same model.
-PREDECESSORS = {"3.8.7": "3.8.6", "3.9.6": "3.9.5"}
+# Before a release was cataloged, a checkpoint stored it under one of these names, which have the same model.
+FORMER_RELEASE_NAMES = {
+    "3.8.7": ("3.8.6",),
+    "3.8.8": ("3.8.6", "3.8.7"),
+    "3.9.6": ("3.9.5",),
+    "3.9.7": ("3.9.5", "3.9.6"),
+    "3.10.0": ("master",),
+}
 # This variant also allowed a write to fail, before the option `write_failures` existed.
 _FAILING_WRITES = "log-writes-fail=yes"
 _VARIANTS = {_FAILING_WRITES: "stops-when-log-fails=no"}

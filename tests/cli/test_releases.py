@@ -11,6 +11,7 @@ import pytest
 from tests.traces.outages import write
 from zabcheck import validate
 from zabcheck.model.zookeeper.catalog.bugs import Harm
+from zabcheck.model.zookeeper.catalog.versions import version_key
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -33,12 +34,28 @@ def test_release_lists_its_bugs_and_the_upgrade(zabcheck, golden_output) -> None
 @pytest.mark.slow
 @pytest.mark.parametrize("release", ["3.4.14", "3.6.4", "3.8.4", "3.9.3"])
 def test_upgrade_advice_says_what_it_fixes_and_adds(zabcheck, release: str) -> None:
-    old, new = (json.loads(zabcheck("releases", name, "--json", "-").out)[0] for name in (release, "3.9.6"))
-    before, after = ({*each["bugs"], *each["unmodeled_bugs"]} for each in (old, new))
-    assert (set(old["upgrade"]["fixes"]), set(old["upgrade"]["adds"])) == (before - after, after - before)
+    def describe(name):
+        (listed,) = json.loads(zabcheck("releases", name, "--json", "-").out)
+        return {*listed["bugs"], *listed["unmodeled_bugs"]}, listed["upgrade"]
+
+    before, nearest = describe(release)
+    for upgrade in (nearest, *nearest["later"]):
+        after, _ = describe(upgrade["release"])
+        assert (set(upgrade["fixes"]), set(upgrade["adds"])) == (before - after, after - before)
+        assert upgrade["needs"] == ("Java 17" if upgrade["release"] == "3.10.0" else "")
     assert "It adds replay-unlinks-znode (lost write without a fault)" in " ".join(
         zabcheck("releases", release).out.split()
     )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", ["3.8.99", "3.9.99", "3.10.0", "3.10.1", "3.11.0"])
+def test_advice_names_no_older_release(zabcheck, tmp_path, release) -> None:
+    (config := tmp_path / "zoo.cfg").write_text("dataDir=/data\nserver.1=zk1:2888:3888\n")
+    for arguments in (("releases", release), ("check", "--release", release, "--quorum", config)):
+        named = re.findall(r"[Uu]pgrade(?: to|:) +(\d[\d.]+\d)", zabcheck(*arguments).out)
+        assert all(version_key(name) > version_key(release) for name in named)
+        assert bool(named) == (version_key(release) < (3, 10))
 
 
 @pytest.mark.slow
@@ -50,7 +67,7 @@ def test_the_loss_without_a_fault_is_the_first_row(zabcheck) -> None:
 
 @pytest.mark.slow
 def test_newer_release_is_treated_as_the_last_cataloged_one(zabcheck, golden_output) -> None:
-    golden_output(zabcheck("releases", "3.9.7"))
+    golden_output(zabcheck("releases", "3.9.99"))
     golden_output(zabcheck("releases", "fixed"))
 
 
@@ -102,7 +119,7 @@ def list_rows(text: str) -> list[str]:
 def test_lists_the_bugs_of_the_newest_cataloged_release_on_one_screen(zabcheck, golden) -> None:
     text = zabcheck("bugs").out
     golden(text)
-    (release,) = json.loads(zabcheck("releases", "3.9.6", "--json", "-").out)
+    (release,) = json.loads(zabcheck("releases", "3.10.0", "--json", "-").out)
     names = re.findall(r"(?:^|^  |[:,] )(\w+-[\w-]+)", text, re.MULTILINE)
     assert sorted(names) == sorted(release["bugs"] + release["unmodeled_bugs"])
     assert len(text.splitlines()) < 24
@@ -194,7 +211,7 @@ def test_unknown_bug_gets_no_suggestion(zabcheck, golden_error) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["3.9.7", "4.0.0", "3.8.3"])
+@pytest.mark.parametrize("release", ["3.9.99", "4.0.0", "3.8.3"])
 def test_validation_remarks_on_unknown_release_in_logs(release: str, tmp_path: Path, golden) -> None:
     folder = write("healthy", tmp_path)
     for log in folder.rglob("*.log"):

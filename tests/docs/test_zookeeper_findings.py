@@ -280,9 +280,13 @@ def test_a_restart_loses_znodes_only_on_affected_releases(build):
     assert_script_prints(f"restart_loses_znode --jars {shlex.quote(str(jars))}", evidence, 1)
 
 
+@pytest.mark.long_except("3.6.4-3.10.0-False")
 @pytest.mark.servers
-@pytest.mark.parametrize("follows_plan", [pytest.param(True, marks=pytest.mark.long), False])
-def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, follows_plan):
+@pytest.mark.parametrize("follows_plan", [True, False])
+@pytest.mark.parametrize(
+    ("old", "new"), [("3.6.4", "3.8.8"), ("3.6.4", "3.10.0"), ("3.8.6", "3.9.7"), ("3.9.6", "3.10.0")]
+)
+def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, old, new, follows_plan):
     script, servers, listed = load("restart_loses_znode"), (1, 2, 3), []
 
     def upgrade(ensemble):
@@ -294,8 +298,8 @@ def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, 
         for sid in servers:
             ensemble.stop(sid)
         if follows_plan:
-            move_faulty_snapshots(ensemble, tmp_path / "copy")
-        ensemble.classpath = load("setup").build_classpath(require_build("3.9.6"))
+            move_faulty_snapshots(ensemble, tmp_path / "copy", new)
+        ensemble.classpath = load("setup").build_classpath(require_build(new))
         ensemble.start(*servers)
         ensemble.await_serving(*servers)
         listed.extend(
@@ -303,14 +307,14 @@ def test_an_upgrade_keeps_znodes_only_with_the_plan_of_validate(load, tmp_path, 
         )
         return script.judge(overlapping=1, lost=len(script.PARENTS) - min(listed))
 
-    code = load("runner").run_script("", upgrade, arguments=["--jars", str(require_build("3.6.4"))])
+    code = load("runner").run_script("", upgrade, arguments=["--jars", str(require_build(old))])
     assert code == (NOT_REPRODUCED if follows_plan else REPRODUCED), listed
 
 
-def move_faulty_snapshots(ensemble, copy):
+def move_faulty_snapshots(ensemble, copy, release):
     """Validate copies of each dataDir and zoo.cfg, and run the plan's commands on the servers that it names."""
     shutil.copytree(ensemble.get_home(1).parent, copy, ignore=shutil.ignore_patterns("zookeeper.log"))
-    command = [sys.executable, "-m", "zabcheck", "validate", copy, "--release", "3.9.6"]
+    command = [sys.executable, "-m", "zabcheck", "validate", copy, "--release", release]
     plan = subprocess.run(command, capture_output=True, text=True, check=False).stdout
     steps = re.findall(r"servers? ([\d, and]+)(?::|, move the faulty .*:)\s+(\(cd .*)", plan)
     assert steps, plan

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.recovery import Recovery
 
 MIN_RETAINED = 3
-COUNTS_UNFINISHED = "up to 3.5.10"  # ZOOKEEPER-3231
+COUNTS_UNFINISHED = "up to 3.5.x"  # ZOOKEEPER-3231
 
 
 def add_purge(recovery: Recovery, directory: DataDirectory, settings: Settings, release: str) -> Recovery:

@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from zabcheck.traces.history.data_directory import DataDirectory, LogSummary, SnapshotSummary
 
 REPLAYS_WITHOUT_SNAPSHOT = "up to 3.5.2"  # ZOOKEEPER-2325
-READS_UPDATE_MARKER = "3.4.6-3.4.14"  # ZOOKEEPER-1653
-READS_PENDING_EPOCH = "3.5.10, 3.6.3-3.6.4, since 3.7.1"  # ZOOKEEPER-4269
+READS_UPDATE_MARKER = "3.4.6-3.4.x"  # ZOOKEEPER-1653
+READS_PENDING_EPOCH = "3.5.10-3.5.x, 3.6.3-3.6.x, since 3.7.1"  # ZOOKEEPER-4269
 DELETES_EMPTY_LAST_LOG = "since 3.9.3"  # ZOOKEEPER-2332
 REJECTS_GAP = "since 3.9.4"  # ZOOKEEPER-4925
 # Stands for a build that has loaded files at which other builds stop.

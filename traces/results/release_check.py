@@ -9,7 +9,6 @@ from zabcheck.checker.result import CheckResult
 from zabcheck.model.zookeeper.catalog.defects import (
     HARM_LABELS,
     NO_ACTION,
-    UPGRADE_ACTION,
     UPGRADE_STEPS,
     Bug,
 )
@@ -20,7 +19,6 @@ __all__ = [
     "HARM_LABELS",
     "NEWEST_RELEASE",
     "NO_ACTION",
-    "UPGRADE_ACTION",
     "UPGRADE_STEPS",
     "Bug",
     "Exposure",
@@ -53,4 +51,5 @@ class ReleaseCheck(CheckResult):
     release: str
     exposures: tuple[Exposure, ...]
     """All cataloged bugs of the release, the worst first."""
-    upgrade: Upgrade | None
+    upgrades: tuple[Upgrade, ...]
+    """The upgrades to consider, the nearest first."""

@@ -40,7 +40,7 @@ from zabcheck.checker.native_engine.persistence.header import SCOPE_PREFIX
 from zabcheck.checker.native_engine.persistence.journal_validation import get_layout, validate_records
 from zabcheck.checker.native_engine.persistence.verification import TableVerifier
 from zabcheck.checker.native_engine.session import NativeSession
-from zabcheck.former_names import PREDECESSORS, translate_variants
+from zabcheck.former_names import FORMER_RELEASE_NAMES, translate_variants
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -135,7 +135,8 @@ def _find_other_choice(problem: Problem, stored: dict[str, str]) -> str:
     former = {SCOPE_PREFIX + name: render(value) for name, value in list_former_values(model.scope).items()}
     stored = former | stored
     stored["--variant"] = ", ".join(translate_variants(stored["--variant"].split(", "), model.variants))
-    if stored.get(release := f"{SCOPE_PREFIX}release", "") == PREDECESSORS.get(query.get(release, "")):
+    release = f"{SCOPE_PREFIX}release"
+    if stored.get(release) in FORMER_RELEASE_NAMES.get(query.get(release, ""), ()):
         del stored[release]
     # The model, and not the user, adds coverage goals and sets the fields behind a variant. Later tests compare those.
     if {*stored["--property"].split(", "), *problem.coverage_goals} == {*query["--property"].split(", ")}:

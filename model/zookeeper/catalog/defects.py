@@ -11,9 +11,11 @@ from zabcheck.model.formatting import format_count, join_with_and
 from zabcheck.model.zookeeper.catalog.versions import (
     MASTER,
     NEWEST_RELEASE,
+    close_ranges,
     format_ranges,
     is_in_ranges,
     list_fix_releases,
+    list_upgrade_targets,
     version_key,
 )
 
@@ -74,12 +76,11 @@ class Feature(StrEnum):
 
 CRASH, DISCONNECT, DISK_ERROR, POWER_LOSS = Fault
 NO_ACTION = "none known"
-UPGRADE_ACTION = f"upgrade to {NEWEST_RELEASE}, but see Upgrade first"
 ON_COPIES = "on a copy of all servers' data and zoo.cfg. Follow its plan and warnings"
 # A plain rolling upgrade can lose znodes by replay-unlinks-znode and by torn-multi.
 UPGRADE_STEPS = (
-    f"To upgrade from 3.6 or later, stop the clients. Before each server starts on {NEWEST_RELEASE}, "
-    f"run `zabcheck validate DIR --release {NEWEST_RELEASE}` {ON_COPIES}"
+    "To upgrade from 3.6 or later, stop the clients. Before each server starts on release NEW, "
+    f"run `zabcheck validate DIR --release NEW` {ON_COPIES}"
 )
 
 
@@ -130,12 +131,6 @@ class Bug(Defect):
         return f"{join_with_and(counts) or 'no fault'}; {self.precondition}"
 
     @property
-    def advice(self) -> str:
-        """The `action`, or else the upgrade that fixes the bug."""
-        is_fixed = not is_in_ranges(NEWEST_RELEASE, self.affects)
-        return UPGRADE_ACTION if is_fixed and self.action == NO_ACTION else self.action
-
-    @property
     def harms_data(self) -> bool:
         return self.harm in DATA_HARMS
 
@@ -173,9 +168,29 @@ class Bug(Defect):
         return tuple(word for word in self.source.split() if word.startswith("ZOOKEEPER-"))
 
     @property
+    def cataloged_ranges(self) -> str:
+        """The ranges of `affects` without open ends, with a mark if no release has the fix."""
+        return f"{close_ranges(self.affects)} (open)" if self.is_open else close_ranges(self.affects)
+
+    @property
     def affected(self) -> str:
         """The affected releases, as prose."""
         return format_ranges(self.affects)
+
+    def find_upgrade(self, release: str) -> str | None:
+        """Return the nearest upgrade of ``release`` that lacks the bug."""
+        targets = list_upgrade_targets(release)
+        return next((name for name in targets if not is_in_ranges(name, self.affects)), None)
+
+    def choose_action(self, release: str | None = None) -> str:
+        """Return the `action`, or else the upgrade that fixes the bug, for a user of ``release`` or of any."""
+        if release:
+            target = self.find_upgrade(release)
+        else:
+            target = None if self.is_open else "the newest patch of a series with the fix"
+        if target and self.action == NO_ACTION:
+            return f"upgrade to {target}, but see Upgrade first"
+        return self.action
 
     def describe_fix(self, after: str = "0") -> str:
         """Describe the cataloged releases later than ``after`` that fix the bug, or say that none does."""

@@ -21,10 +21,10 @@ from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.catalog.defects import Feature
-from zabcheck.model.zookeeper.catalog.releases import compare_with_newest, list_known_bugs
+from zabcheck.model.zookeeper.catalog.releases import list_known_bugs, list_upgrades
 from zabcheck.model.zookeeper.catalog.single_server import NEEDS_SECOND_SERVER
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_settings
-from zabcheck.model.zookeeper.catalog.versions import is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, is_in_ranges
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 ALWAYS_RECONFIGURES = "3.5.0-3.5.2"  # these releases have no reconfigEnabled
-LACKS_ORACLE = "up to 3.7.2"
+LACKS_ORACLE = "up to 3.7.x"
 NOT_REPLAYED = StopReason(
     StopCause.OTHER, detail="nothing was searched, and no known counterexample replays on this ensemble"
 )
@@ -52,7 +52,8 @@ def check_release(
     if not (scope.get("release") and scope["quorum"]):
         raise UsageError(
             "without a model, --quorum needs a file and --release",
-            hint="use `zabcheck check --release 3.9.5 --quorum conf/zoo.cfg`, or name a model, such as failover",
+            hint=f"use `zabcheck check --release {NEWEST_RELEASE} --quorum conf/zoo.cfg`, "
+            "or name a model, such as failover",
         )
     started, file = time.monotonic(), str(scope["quorum"])
     plain = build_query(model, {"release": scope["release"]}, options)
@@ -101,8 +102,8 @@ def check_release(
         subject=f"ZooKeeper {release} with {_describe_size(ensemble)}",
         seconds=time.monotonic() - started,
     )
-    upgrade = compare_with_newest(release, unused, need_peers)
-    return ReleaseCheck(**vars(result), release=release, exposures=exposures, upgrade=upgrade), query
+    upgrades = list_upgrades(release, unused, need_peers)
+    return ReleaseCheck(**vars(result), release=release, exposures=exposures, upgrades=upgrades), query
 
 
 def _describe_size(ensemble: EnsembleConfig) -> str:

@@ -67,9 +67,9 @@ def resolve_bugs(text: str) -> tuple[Bug, ...]:
 def run_releases(arguments: Sequence[str]) -> int:
     """Run ``zabcheck releases``: compare all releases, or show the known bugs of one."""
     from zabcheck.model.zookeeper.catalog.releases import (
-        compare_with_newest,
         describe_releases,
         list_known_bugs,
+        list_upgrades,
     )
     from zabcheck.model.zookeeper.catalog.versions import resolve_release
     from zabcheck.reports.commands import releases as report
@@ -87,26 +87,29 @@ def run_releases(arguments: Sequence[str]) -> int:
         return [report.describe_bug(bug, name) for bug in list_known_bugs(name)]
 
     if args.release is None:
-        records, upgrades = [*releases.values()], {name: compare_with_newest(name) for name in releases}
+        records = [*releases.values()]
         writer.write_and_show(
             records,
             lambda console: report.print_release_table(
-                console, records, {n: describe_bugs(n) for n in releases}, upgrades
+                console,
+                records,
+                {n: describe_bugs(n) for n in releases},
+                {n: list_upgrades(n) for n in releases},
             ),
             names=list_names(records),
         )
         return ExitStatus.HOLDS
     name, remark = resolve_release(args.release)
-    bugs, upgrade = describe_bugs(name), compare_with_newest(name)
+    bugs, upgrades = describe_bugs(name), list_upgrades(name)
     selected = releases[name] | {
         "known_bugs": [bug for bug in bugs if not bug["not_modeled"]],
         "all_bugs": bugs,
-        "upgrade": report.serialize_upgrade(upgrade),
+        "upgrade": report.serialize_upgrades(upgrades),
         "remarks": [remark] if remark else [],
     }
     writer.write_and_show(
         [selected],
-        lambda console: report.print_release(console, selected, upgrade=upgrade),
+        lambda console: report.print_release(console, selected, upgrades),
         names=(f"{report.summarize_release(selected)} {remark}".rstrip(),),
     )
     return ExitStatus.HOLDS

@@ -22,7 +22,7 @@ FIVE = VOTERS + "server.4=zk4.example:2888:3888\nserver.5=zk5.example:2888:3888\
 OBSERVER = "server.6=zk6.example:2888:3888:observer\n"
 SINGLE = "standaloneEnabled=false\nserver.1=zk1.example:2888:3888\n"
 IN_TMP = STATIC.replace("/var/lib", "/tmp")  # noqa: S108 - only text
-NEWER = "3.9.7 is newer than the catalog and is treated as 3.9.6"
+NEWER = "3.9.99 is newer than the catalog and is treated as 3.9.7"
 
 
 @pytest.fixture
@@ -96,7 +96,7 @@ def test_the_file_excludes_the_bugs_of_features_that_are_off(write_config, relea
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", ["3.8.4", "3.9.6"])
+@pytest.mark.parametrize("release", ["3.8.4", "3.9.6", "3.10.0"])
 def test_the_screen_of_three_voters_has_at_most_35_lines(zabcheck, write_config, monkeypatch, release):
     monkeypatch.setenv("COLUMNS", "80")
     outcome = zabcheck("check", "--release", release, "--quorum", write_config(IN_TMP + VOTERS))
@@ -112,7 +112,7 @@ def test_the_screen_of_three_voters_has_at_most_35_lines(zabcheck, write_config,
 
 
 @pytest.mark.slow
-@pytest.mark.long_except("3.4.14", "3.8.4", "3.8.7", "3.9.6")
+@pytest.mark.long_except("3.4.14", "3.8.4", "3.8.7", "3.9.6", "3.10.0")
 @pytest.mark.parametrize("release", [name for name in RELEASE_NAMES if name != "fixed"])
 @pytest.mark.usefixtures("without_replays")
 def test_the_screen_names_every_bug_that_harms_data_and_each_action_once(
@@ -125,7 +125,13 @@ def test_the_screen_names_every_bug_that_harms_data_and_each_action_once(
         )
         report = json.loads((tmp_path / "r.json").read_bytes())
         bugs = [bug for bug in report["all_bugs"] if bug["harms_data"] and bug["status"] != "excluded"]
-        added = [name for name in (report["upgrade"] or {"adds": ()})["adds"] if find_bug(name).harms_data]
+        upgrades = [report["upgrade"], *report["upgrade"]["later"]] if report["upgrade"] else []
+        advised = [each for each in upgrades if f"Upgrade to {each['release']}" in text]
+        added = [name for each in advised for name in each["adds"] if find_bug(name).harms_data]
+        targets = {
+            bug["action"].split()[2].rstrip(",") for bug in bugs if bug["action"].startswith("upgrade")
+        }
+        assert {each["release"] for each in advised} == targets
         assert bugs
         assert {*added, *(bug["name"] for bug in bugs)} <= set(re.findall(r"[\w-]+", text)), text
         for action in {bug["action"] for bug in bugs if not bug["action"].startswith(("upgrade", "none"))}:
@@ -221,7 +227,7 @@ def test_the_headline_names_the_guarantee_that_the_counterexample_violates(zabch
 @pytest.mark.parametrize(
     ("release", "start", "warning"),
     [
-        ("3.8", "", "3.8 is treated as 3.8.7"),
+        ("3.8", "", "3.8 is treated as 3.8.8"),
         ("3.9.5", "\ufeffreconfigEnabled=true\n", "byte order mark"),
         ("3.9.5", "reconfigEnabled\\ =true\nforceSync=no\n", "remove forceSync"),
     ],
@@ -314,22 +320,25 @@ def test_an_options_value_is_never_run_as_a_model(zabcheck, write_config, tmp_pa
 @pytest.mark.usefixtures("without_replays")
 def test_every_result_says_that_a_release_is_newer_than_the_catalog(zabcheck, write_config, command, output):
     write_config(STATIC + VOTERS)
-    outcome = zabcheck(*command.split(), "--release", "3.9.7", *output.split())
+    outcome = zabcheck(*command.split(), "--release", "3.9.99", *output.split())
     assert NEWER in " ".join((outcome.err if output == "--quiet" else outcome.out).split())
 
 
 @pytest.mark.slow
 def test_a_sweep_a_gate_and_a_listing_say_so_too(zabcheck, write_config):
     gate = write_config(
-        '[[check]]\nmodel = "fle"\nrelease = "3.9.7"\nservers = 2\nexpect = "holds"\n', "gate.toml"
+        '[[check]]\nmodel = "fle"\nrelease = "3.9.99"\nservers = 2\nexpect = "holds"\n', "gate.toml"
     )
-    sweep = ("check", "fle", "--servers", "2..3", "--max-states", "10", "--release", "3.9.7")
-    for arguments in (("gate", gate), sweep, ("releases", "3.9.7"), ("releases", "3.9.7", "--json", "-")):
+    sweep = ("check", "fle", "--servers", "2..3", "--max-states", "10", "--release", "3.9.99")
+    for arguments in (("gate", gate), sweep, ("releases", "3.9.99"), ("releases", "3.9.99", "--json", "-")):
         assert NEWER in " ".join(zabcheck(*arguments).out.split()), arguments
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("stored", "given"), [("3.8.6", "3.8.7"), ("3.9.5", "3.9.6")])
+@pytest.mark.parametrize(
+    ("stored", "given"),
+    [("3.8.6", "3.8.7"), ("3.8.7", "3.8.8"), ("3.9.5", "3.9.6"), ("3.9.6", "3.9.7"), ("master", "3.10.0")],
+)
 def test_a_checkpoint_opens_with_a_release_that_it_stored_as_the_predecessor(tmp_path, stored, given):
     path, scope = tmp_path / "checkpoint", {"servers": 2}
     api.check("fle", scope | {"release": stored}, Options(checkpoint=path, limits=api.Limits(states=20)))

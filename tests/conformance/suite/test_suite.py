@@ -80,7 +80,7 @@ def test_no_trace_enters_a_known_deviation(releases):
     } == {}
 
 
-@pytest.mark.long_except("3.9.6")
+@pytest.mark.long_except("3.10.0")
 @each_suite
 def test_the_manual_has_the_scores(releases):
     release = releases[-1]

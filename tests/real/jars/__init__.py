@@ -3,9 +3,9 @@
 A campaign draws from all of them. A test names its releases, so that its cases do not depend on the machine.
 
 CI's main builds synchronize a learner in three different ways: Debian's patched 3.8.0, and Apache's 3.8.6 and 3.9.6. A
-few tests need 3.6.4 or 3.9.5. RELEASE.sha256 in this folder pins the jars of a release, and makes CI download it. It is
-the output of `sha256sum *.jar` in the release's folder. If a mirror lacks the POM of a release, use the libraries of
-the previous one: `make zookeeper-jars RELEASES=3.8.7 ARGS=--libraries=3.8.6`.
+few tests need 3.6.4 or 3.10.0. RELEASE.sha256 in this folder pins the jars of a release, and makes CI download it.
+It is the output of `sha256sum *.jar` in the release's folder. If a mirror lacks the POM of a release, use the libraries
+of the previous one: `make zookeeper-jars RELEASES=3.8.7 ARGS=--libraries=3.8.6`.
 """
 
 import os

@@ -72,7 +72,7 @@ def test_each_bug_has_a_harm_and_a_trigger() -> None:
 
 
 def test_each_bug_says_what_it_needs_and_what_to_do() -> None:
-    assert [bug.name for bug in (*BUGS, *UNMODELED) if not (bug.precondition and bug.advice)] == []
+    assert [bug.name for bug in (*BUGS, *UNMODELED) if not (bug.precondition and bug.choose_action())] == []
 
 
 def test_a_modeled_bug_needs_a_feature_only_if_its_bounds_do() -> None:
