@@ -187,7 +187,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "add", "servers": 1, "election": "fine"},
         caught_by=("ElectionTerminates", "Recovery"),
         source="FastLeaderElection.lookForLeader",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=("3.8.0", "3.8.8", "3.9.5", "3.9.7", "3.10.0"),
     ),
     Bug(
         name="reconfig-stalls-promotion",
@@ -207,7 +207,7 @@ RECONFIG_BUGS = (
         needs=ONE_PROMOTION,
         caught_by=("Progress",),
         source="Leader.lead",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=("3.8.0", "3.8.8", "3.9.5", "3.9.7", "3.10.0"),
     ),
     Bug(
         name="reconfig-promotes-unlogged",
@@ -225,7 +225,7 @@ RECONFIG_BUGS = (
         needs=ONE_PROMOTION,
         caught_by=("AckDurability", "CommittedLogDurability"),
         source="Learner.syncWithLeader, Leader.waitForNewLeaderAck",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=("3.8.0", "3.8.8", "3.9.5", "3.9.7", "3.10.0"),
     ),
     Bug(
         name="reconfig-joiner-ahead",
@@ -247,7 +247,7 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "add", "start": "cold"},
         caught_by=("Recovery",),
         source="FastLeaderElection.getInitId",
-        reproduced_on=("3.8.0", "3.9.5"),
+        reproduced_on=("3.8.0", "3.8.8", "3.9.5", "3.9.7", "3.10.0"),
     ),
     Bug(
         name="promoted-observer-truncates",
@@ -266,6 +266,6 @@ RECONFIG_BUGS = (
         needs=ONE_RECONFIG | {"change": "role", "servers": 2, "observers": 1},
         caught_by=("CommitConsistency",),
         source="Observer.processPacket, LearnerHandler.syncFollower",
-        reproduced_on=("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.9.2", "3.9.3"),
+        reproduced_on=("3.6.4", "3.7.2", "3.8.4", "3.8.6", "3.8.7", "3.8.8", "3.9.2", "3.9.3"),
     ),
 )
