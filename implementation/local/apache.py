@@ -13,6 +13,7 @@ from xml.sax.saxutils import escape
 from zabcheck.checker import UsageError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.jars import build_classpath, detect_release
+from zabcheck.implementation.local.jvm_options import build_java_environment
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 
 if TYPE_CHECKING:
@@ -159,6 +160,9 @@ class ApacheEnsemble(LocalEnsemble):
     def command(self, sid: int) -> list[str]:
         """Write the server's logging configuration and return its Java command line."""
         return prepare_server_command(self.layout.home(sid), self._classpath)
+
+    def _build_environment(self) -> dict[str, str]:
+        return build_java_environment(super()._build_environment())
 
     def _describe_exit(self, sid: int, status: int) -> str:
         """Return why a server exited. A stack trace ends with a frame, so its last line explains nothing."""

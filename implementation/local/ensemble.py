@@ -103,9 +103,12 @@ class LocalEnsemble:
                 stdin=subprocess.DEVNULL,
                 stdout=output,
                 stderr=output,
-                env=build_environment(),
+                env=self._build_environment(),
                 start_new_session=True,
             )
+
+    def _build_environment(self) -> dict[str, str]:
+        return build_environment()
 
     def require_started(self, *sids: int) -> None:
         """Wait until the given servers, or all, respond; raise `UsageError` if one has exited or failed to start."""

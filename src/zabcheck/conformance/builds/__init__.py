@@ -15,7 +15,8 @@ The outcome is decided by a *judge*, from what clients, disks and the servers' l
 ============  ==========================================================================
 
 Bugs in the replay of a fuzzy snapshot are not modeled. `fuzzy_snapshots` has their schedules and writes the resulting
-files, and `snapshot_runner` starts a server on those. `disk_loader` lets a build load an operator's disks.
+files, and `snapshot_runner` starts a server on those. `disk_loader` lets a build load an operator's disks, with
+the connection factory of `portless_factory`.
 
 May import the rest of ``conformance``, ``checker``, ``model``, ``formats``, ``traces``, ``implementation`` and kazoo.
 """

@@ -1,7 +1,7 @@
-"""Lets a build load a temporary copy of a disk, as a standalone server on loopback.
+"""Lets a build load a temporary copy of a disk, as a standalone server that listens on no port.
 
 A standalone server contacts no peer, whatever hosts its data names. It saves the tree that it has loaded before it
-serves, and so before any session expires.
+starts, and so before any session expires. All of its files are in a folder that only this user can enter.
 
 A lack of space, heap or time is an error, and never counts as a damaged disk.
 """
@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker import UsageError
 from zabcheck.checker.exploration.watchdog import defer_preemption, poll_deadline
 from zabcheck.conformance.apache.reaper import OrphanReaper
+from zabcheck.conformance.builds.portless_factory import FACTORY_CLASS, STARTED_STATUS, write_factory
 from zabcheck.formats.streams.source import CHUNK_SIZE, escape_unprintable, source_from_file
 from zabcheck.implementation.local.apache import (
     JAVA_EXCEPTION,
@@ -30,9 +31,9 @@ from zabcheck.implementation.local.apache import (
     require_java,
     write_logging_config,
 )
-from zabcheck.implementation.local.ensemble import ask
 from zabcheck.implementation.local.jars import build_classpath, detect_release, verify_jars
-from zabcheck.implementation.local.layout import HOST, free_ports
+from zabcheck.implementation.local.jvm_options import build_java_environment, drop_agent_options
+from zabcheck.implementation.local.layout import HOST
 from zabcheck.traces.disks.real_loads import RejectedDiskError
 from zabcheck.traces.ingest.settings import DATA_FOLDER
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
@@ -52,12 +53,14 @@ DEFAULT_FLAGS = (
     "-Djava.io.tmpdir=.",
     *list_logging_flags("conf"),
 )
+# These settings override any flag. The server calls the factory only if it has a client port, which nothing binds.
 CONFIG = f"""\
 dataDir=./data
 dataLogDir=./datalog
 clientPortAddress={HOST}
+clientPort=1
+serverCnxnFactory={FACTORY_CLASS}
 admin.enableServer=false
-4lw.commands.whitelist=srvr
 """
 POLL_SECONDS = 0.05
 # A load may take this long, and a second more for each MiB.
@@ -88,7 +91,8 @@ class JarBuild:
         require_java()
         self.name = escape_unprintable(f"ZooKeeper {self.release} in {jars}")
         self.results: dict[LoadRequest, RealLoad] = {}
-        self._arguments = [*jvm_flags, "-cp", ":".join(map(str, build_classpath(jars.absolute())))]
+        classpath = ":".join([*map(str, build_classpath(jars.absolute())), "."])
+        self._arguments = [*drop_agent_options(jvm_flags), "-cp", classpath]
 
     @contextmanager
     def load(self, request: LoadRequest) -> Iterator[Source]:
@@ -114,9 +118,9 @@ class JarBuild:
             yield saved[0][1]
 
     def _run(self, request: LoadRequest, home: Path, timeout: float) -> None:
-        """Run the server until it serves."""
-        (port,) = free_ports(1)
-        (config := home / "zoo.cfg").write_text(f"{CONFIG}clientPort={port}\n", encoding="ascii")
+        """Run the server until it has started."""
+        (config := home / "zoo.cfg").write_text(CONFIG, encoding="ascii")
+        write_factory(home)
         write_logging_config(home)
         # As on a real server, zoo.cfg overrides the flags.
         settings = (f"-Dzookeeper.{key}={escape_unprintable(value)}" for key, value in request.settings)
@@ -128,6 +132,7 @@ class JarBuild:
                 java = subprocess.Popen(  # noqa: S603 - the user's own build and flags
                     command,
                     cwd=home,
+                    env=build_java_environment(os.environ),
                     stdin=subprocess.DEVNULL,
                     stdout=output,
                     stderr=output,
@@ -135,11 +140,8 @@ class JarBuild:
                 )
                 processes.callback(_kill, java)
             started = time.monotonic()
-            while "Mode: standalone" not in ask(port, "srvr"):
-                # After an uncaught error, the server's other threads may keep the JVM running.
-                if java.poll() is not None or UNCAUGHT_ERROR.search(_read_output(home)):
-                    _kill(java)
-                    raise self._explain_failure(request, home, java.returncode)
+            # After an uncaught error, the server's other threads may keep the JVM running.
+            while java.poll() is None and not UNCAUGHT_ERROR.search(_read_output(home)):
                 if (seconds := time.monotonic() - started) > timeout:
                     raise UsageError(
                         f"--jars: {self.name} did not load the disk of server {request.server} in {timeout} s",
@@ -150,6 +152,8 @@ class JarBuild:
                     f"ZooKeeper {self.release} is loading the disk of server {request.server}, {seconds:.0f} s"
                 )
                 time.sleep(POLL_SECONDS)
+        if java.returncode != STARTED_STATUS:
+            raise self._explain_failure(request, home, java.returncode)
         if request.is_intact:
             _require_buffer(request, _read_output(home))
 
