@@ -317,7 +317,10 @@ class StateSchema:
         """
         values: list[Any] = []
         expected = iter(self._declared_fields)
-        remedy = "all states must have the same fields and dict keys, in the same order, as the first initial state"
+        remedy = (
+            "all states must have the same fields and dict keys, in the same order, as the first initial state; "
+            "use DictOf for a dict whose keys vary"
+        )
         for path, _, node in self._walk_fields(state, (), (), is_image=is_image):
             value = node.value if isinstance(node, Cell) else node
             if (field := next(expected, None)) is None or Exact(field.path) != path:

@@ -14,6 +14,7 @@ from tests.checker.agreement import ENGINES, mask_line_numbers, native, needs_co
 from zabcheck.checker import (
     Channel,
     ContractError,
+    DictOf,
     Limits,
     Model,
     Options,
@@ -520,6 +521,21 @@ def test_rejects_invalid_initial_states(golden: Any, fault: str, engine: str) ->
     error = expect_contract_error(model, engine)
     golden(mask_line_numbers(error))
     assert error.where.startswith(f"{__file__}:")
+
+
+def test_the_hint_for_initial_states_with_different_keys_solves_the_error() -> None:
+    def build(container: Callable[[Any], Any]) -> Model[Scope]:
+        model = make_model(add_counter)
+        model.initial(lambda scope: [State(votes=container({key: 0})) for key in (1, 2)])
+
+        @model.invariant()
+        def lacks_key(s: State) -> bool:
+            return 2 not in s.votes
+
+        return model
+
+    assert "DictOf" in str(expect_contract_error(build(dict), "interpreted"))
+    assert check(build(DictOf), Scope(), Options(cache=False), engine="interpreted").verdict == "violated"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
