@@ -76,7 +76,14 @@ def convert_client_history(events: Iterable[Base], initial: str | None) -> Regis
                     for value in sorted({_quote(event.value or ""), *set_values[path]})
                 )
     start = NIL if initial is None else _quote(initial)
-    return RegisterHistory(tuple(operations), start, len(requests) - len(effective))
+    failed_writes = tuple(
+        _convert_operation(event, session, data_by_version)
+        for event, session in requests
+        if event.op in ("create", "set")
+        and not _has_effect_or_result(event)
+        and None not in (event.path, event.start, event.value)  # a failed request may omit these
+    )
+    return RegisterHistory(tuple(operations), start, len(requests) - len(effective), failed_writes)
 
 
 def _assign_sessions(events: Iterable[Base]) -> Iterator[tuple[Operation, str]]:

@@ -40,6 +40,7 @@ FUNCTIONS = ("read", "write", "cas")
 JSON_SEPARATOR_PATTERN = re.compile(r"[\s,]*")
 ENTRY_HINT = "an entry has the form {:process 0, :type :invoke, :f :write, :value 1}"
 CUT_HINT = "if the writer was killed in the middle of the last entry, delete that entry"
+CAS_HINT = ":cas needs [expected new] or, with independent keys, [key [expected new]]"
 ORDER_HINT = "give the whole history, in its original order"
 
 
@@ -67,11 +68,13 @@ def read_jepsen_history(source: Source, initial: str | None = None) -> RegisterH
         entries = [
             entry for at, fields in _read_maps(source) if (entry := _convert_entry(fields, at)) is not None
         ]
-        operations = list(_pair_entries(_split_keys(entries)))
+        paired = list(_pair_entries(_split_keys(entries)))
     except RecursionError:
         raise UnreadableError(source.name, None, "a value is nested too deeply") from None
+    operations = tuple(operation for operation, has_failed in paired if not has_failed)
+    failed_writes = tuple(operation for operation, has_failed in paired if has_failed)
     ignored = sum(entry.type == "invoke" for entry in entries) - len(operations)
-    return RegisterHistory(tuple(operations), parse_initial(initial), ignored)
+    return RegisterHistory(operations, parse_initial(initial), ignored, failed_writes)
 
 
 def parse_initial(text: str | None) -> str:
@@ -220,6 +223,8 @@ def _split_keys(entries: list[_Entry]) -> list[_Entry]:
         return entries
     for entry in entries:
         if not has_key(entry) and entry.type == ("ok" if entry.function == "read" else "invoke"):
+            if entry.function == "cas":
+                raise entry.make_error("the value of :cas is not a key and a pair", CAS_HINT)
             raise entry.make_error(
                 "the value has no key, but others do",
                 "with independent keys, each value has the form [key value]",
@@ -230,8 +235,8 @@ def _split_keys(entries: list[_Entry]) -> list[_Entry]:
     ]
 
 
-def _pair_entries(entries: list[_Entry]) -> Iterator[RegisterOperation]:
-    """Yield the operations that took effect or may have, except for reads without a result."""
+def _pair_entries(entries: list[_Entry]) -> Iterator[tuple[RegisterOperation, bool]]:
+    """Yield each operation, except for reads without a result, and whether it failed."""
     pending: dict[str, tuple[int, _Entry]] = {}
     for time, entry in enumerate(entries):
         invoked, invocation = pending.pop(entry.process, (time, None))
@@ -242,7 +247,7 @@ def _pair_entries(entries: list[_Entry]) -> Iterator[RegisterOperation]:
                 )
                 raise entry.make_error(reason, ORDER_HINT)
             if entry.function == "cas" and not _is_pair(entry.value):
-                raise entry.make_error("the value of :cas is not a pair", "write it as [expected new]")
+                raise entry.make_error("the value of :cas is not a pair", CAS_HINT)
             pending[entry.process] = time, entry
         elif invocation is None:
             raise entry.make_error(
@@ -255,12 +260,14 @@ def _pair_entries(entries: list[_Entry]) -> Iterator[RegisterOperation]:
             )
         elif entry.type == "ok":
             value = entry.value if entry.function == "read" else invocation.value
-            yield _build_operation(invocation._replace(value=value, at=entry.at), invoked, time)
+            yield _build_operation(invocation._replace(value=value, at=entry.at), invoked, time), False
         elif entry.type == "info" and entry.function != "read":
-            yield _build_operation(invocation, invoked, math.inf)
+            yield _build_operation(invocation, invoked, math.inf), False
+        elif entry.function != "read":
+            yield _build_operation(invocation._replace(at=entry.at), invoked, time), True
     for invoked, invocation in pending.values():
         if invocation.function != "read":
-            yield _build_operation(invocation, invoked, math.inf)
+            yield _build_operation(invocation, invoked, math.inf), False
 
 
 def _completes(completion: _Entry, invocation: _Entry) -> bool:

@@ -7,6 +7,8 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from zabcheck.traces.results.outcome import Verdict
 
 # The value of a register that was never written, and of a znode that does not exist.
@@ -63,12 +65,14 @@ class RegisterOperation(NamedTuple):
 
 
 class RegisterHistory(NamedTuple):
-    """The operations that constrain the registers. Failed operations and unanswered reads are only counted."""
+    """The operations that constrain the registers. Failed operations and unanswered reads are ``ignored``."""
 
     operations: tuple[RegisterOperation, ...]
     initial: str
     """the value of every register before the first operation"""
     ignored: int = 0
+    failed_writes: tuple[RegisterOperation, ...] = ()
+    """the writes and compare-and-sets among those, which only explain a violation"""
 
     @property
     def acknowledged_count(self) -> int:
@@ -96,14 +100,34 @@ class LongestPrefix(NamedTuple):
         writes = (
             each for each in reversed(self.order) if each.key == blocked.key and each.written is not None
         )
+        return next(writes, None), self._find_source(self.operations)
+
+    def find_failed_write(self, history: RegisterHistory) -> RegisterOperation | None:
+        """Return a failed write of the blocked operation's value that may have taken effect after all.
+
+        Where values repeat, many compare-and-sets fail. If the value has another source, the failed write must
+        therefore be later than that, and applicable to the value after `order`.
+        """
+        last_write, source = self.find_writes()
+        if source is None and self.blocked.expected != history.initial:
+            return self._find_source(history.failed_writes)
+        actual = last_write.written if last_write else history.initial
+        since = source.invoked if source else -math.inf
+        return self._find_source(
+            each for each in history.failed_writes if each.invoked > since and each.expected in (None, actual)
+        )
+
+    def _find_source(self, operations: Iterable[RegisterOperation]) -> RegisterOperation | None:
+        """Return the last write of the blocked operation's value that was invoked in time."""
+        blocked = self.blocked
         sources = (
             each
-            for each in self.operations
+            for each in operations
             if (each.key, each.written) == (blocked.key, blocked.expected)
             and each.invoked <= blocked.returned
             and each != blocked
         )
-        return next(writes, None), max(sources, key=lambda each: each.invoked, default=None)
+        return max(sources, key=lambda each: each.invoked, default=None)
 
 
 class HistoryCheck(NamedTuple):

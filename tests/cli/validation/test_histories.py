@@ -25,6 +25,10 @@ WRITES = (
 )
 STALE = write_edn(*WRITES, "1 invoke read nil", "1 ok read 1")
 VALID = write_edn(*WRITES, "1 invoke read nil", "1 ok read 9")
+WRITES_5 = ("0 invoke write 5", "0 ok write 5")
+WRITES_6 = ("0 invoke write 6", "0 ok write 6")
+FAILS_6 = ("1 invoke write 6", "1 fail write 6")
+READS_6 = ("2 invoke read nil", "2 ok read 6")
 HARD = write_edn(
     *(f"{n} invoke write {n}" for n in range(40)),
     "40 invoke read nil",
@@ -50,12 +54,39 @@ def write(text, name="history.edn"):
         pytest.param(write_edn("0 invoke write 1", "0 ok write 1"), (), 0, id="unobserved"),
         pytest.param(write_edn("0 invoke write 1", "0 fail write 1"), (), 3, id="no-success"),
         pytest.param(HARD, ("--max-states", 100), 3, id="state-limit"),
+        pytest.param(write_edn(*WRITES_5, *FAILS_6, *READS_6), (), 1, id="failed-write"),
     ],
 )
 def test_output(zabcheck, golden_output, text, options, status):
     outcome = zabcheck("validate", write(text), *options)
     assert outcome.status == status
     golden_output(outcome)
+
+
+@pytest.mark.parametrize(
+    ("entries", "line"),
+    [
+        pytest.param((*WRITES_5, "1 invoke cas [5 6]", "1 fail cas :timeout", *READS_6), 4, id="failed cas"),
+        pytest.param((*FAILS_6, "2 invoke cas [6 7]", "2 ok cas [6 7]"), 2, id="observed by a cas"),
+        pytest.param((FAILS_6[0], *READS_6, FAILS_6[1]), 4, id="concurrent"),
+        pytest.param((*WRITES_6, *WRITES_5, *FAILS_6, *READS_6), 6, id="repeated value"),
+        pytest.param((*READS_6, *FAILS_6), None, id="too late"),
+        pytest.param((*FAILS_6, *WRITES_6, *WRITES_5, *READS_6), None, id="before a successful one"),
+        pytest.param(
+            (*WRITES_6, *WRITES_5, "1 invoke cas [4 6]", "1 fail cas [4 6]", *READS_6),
+            None,
+            id="rightly failed",
+        ),
+        pytest.param(
+            ("1 invoke write [:a 6]", "1 fail write [:a 6]", "2 invoke read [:b nil]", "2 ok read [:b 6]"),
+            None,
+            id="other key",
+        ),
+    ],
+)
+def test_a_violation_names_the_failed_write_that_has_the_value(entries, line):
+    (finding,) = api.validate(write(write_edn(*entries))).findings
+    assert finding.detail.failed_write == (f"history.edn:{line}" if line else "")
 
 
 def test_unknown_outcomes_alone_are_no_pass():
@@ -303,6 +334,13 @@ def test_a_complete_client_history(requests, is_linearizable, is_zookeeper):
     assert api.validate(path, complete_history=True).verdict == ("conforms" if is_zookeeper else "violates")
     strict = api.validate(path, complete_history=True, consistency="linearizable")
     assert strict.status == ("healthy" if is_linearizable else "violation")
+
+
+@pytest.mark.parametrize(("fields", "location"), [({}, "client.jsonl:3"), ({"start": None}, "")])
+def test_a_violation_names_the_failed_request_that_has_the_value(fields, location):
+    path = write_client_history(*SETS, ("a", "set", "7", {"ok": False, **fields}), ("b", "get", "7"))
+    (finding,) = api.validate(path, complete_history=True).findings
+    assert finding.detail.failed_write == location
 
 
 def test_an_unchecked_jepsen_history_beside_a_complete_one_is_no_pass():

@@ -186,6 +186,16 @@ def test_following_the_logs_is_no_pass(zabcheck):
         (("0 invoke read [:secret nil]", "0 ok read [:secret :secret]"), 3),
         (("0 invoke write :secret", "0 ok write :secret", "0 invoke read nil", "0 ok read nil"), 1),
         (("0 invoke secret 1",), 3),
+        (
+            (
+                *OWN_WRITES,
+                "0 invoke write :secret",
+                "0 fail write :secret",
+                "0 invoke read nil",
+                "0 ok read :secret",
+            ),
+            1,
+        ),
     ],
 )
 def test_redaction_keeps_the_status_and_hides_the_history(zabcheck, entries, status):

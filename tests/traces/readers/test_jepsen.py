@@ -92,6 +92,7 @@ def test_every_form_gives_the_same_operations(form, encoding, line_end):
         (10, math.inf),
     ]
     assert (history.initial, history.ignored) == ("nil", 2)
+    assert [(o.expected, o.written, o.invoked) for o in history.failed_writes] == [("3", "4", 6)]
 
 
 @pytest.mark.parametrize(
@@ -221,3 +222,10 @@ def test_a_process_of_a_text_history_may_have_a_name():
 def test_bytes_that_are_not_utf_8_stay_distinct():
     history = read(write_edn('0 invoke write "é"', '1 invoke write "è"'), encoding="latin-1")
     assert len({each.written for each in history.operations}) == 2
+
+
+@pytest.mark.parametrize("other", ['0 invoke read ["x" nil]', '0 invoke write ["x" 1]'])
+def test_a_flat_cas_with_a_key_gets_a_hint_with_its_form(other):
+    with pytest.raises(UsageError, match="h:2: the value of :cas") as caught:
+        read(write_edn(other, '1 invoke cas ["x" 1 2]'))
+    assert "[key [expected new]]" in caught.value.hint
