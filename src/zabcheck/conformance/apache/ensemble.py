@@ -79,6 +79,8 @@ class DebuggableProcesses(ApacheEnsemble):
                 hint=f"use the jars of release {MIN_RELEASE} or later",
             )
         self._archive_options = list_archive_options(jars)
+        # Read now, because a reconfiguration can remove a server from the files.
+        self._server_ports = layout.ports()
         # Open until the servers have exited. Otherwise another user could bind a port, and an agent connect to it.
         self.debug_listeners: dict[int, socket.socket] = {}
         # Once set, servers start without the debug agent.
@@ -102,7 +104,7 @@ class DebuggableProcesses(ApacheEnsemble):
     def _prepare_debug_agent(self, sid: int) -> str:
         """Listen for the debug agent of a server, and return the JVM option that loads the agent."""
         if sid not in self.debug_listeners:
-            (port,) = free_ports(1, besides=self.layout.ports())
+            (port,) = free_ports(1, besides=self._server_ports)
             self.debug_listeners[sid] = socket.create_server((HOST, port))
         _, port = self.debug_listeners[sid].getsockname()
         return f"-agentlib:jdwp=transport=dt_socket,server=n,suspend=y,quiet=y,address={HOST}:{port}"
