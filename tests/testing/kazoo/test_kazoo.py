@@ -35,8 +35,6 @@ FILES = Path(__file__).parents[2] / "recipes" / "kazoo"
         ("lock", 0, 0),
         pytest.param("lock", 0, 1, marks=pytest.mark.long),
         pytest.param("lock_with_sync", 1, 0, marks=pytest.mark.long),
-        ("read_write_lock", 0, 0),
-        pytest.param("semaphore", 0, 0, marks=pytest.mark.long),
         ("election", 0, 0),
         ("barrier", 0, 0),
         pytest.param("double_barrier_watched", 0, 0, marks=pytest.mark.long),

@@ -21,6 +21,7 @@ from zabcheck.implementation.local.layout import EnsembleLayout
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.tty.summary import Field, Summary
 from zabcheck.testing import exclusive
+from zabcheck.testing.kazoo_release import require_supported_kazoo
 from zabcheck.testing.live.client_process import Ending
 from zabcheck.testing.live.faults import FaultKind
 from zabcheck.testing.live.rounds import Round, RoundRunner
@@ -40,6 +41,7 @@ class FunctionWorkload(Workload):
     """Repeats a function ``work(client, me)`` in rounds, injects faults and reports the first violation."""
 
     def __init__(self, args: Namespace, work: FunctionType) -> None:
+        require_supported_kazoo()
         if args.variant:
             raise UsageError("--variant: a kazoo client function has no variants", hint="remove the option")
         if work.__code__.co_flags & (

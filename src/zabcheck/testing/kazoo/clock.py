@@ -22,6 +22,7 @@ from kazoo.client import KazooClient
 from kazoo.handlers.threading import SequentialThreadingHandler
 from kazoo.handlers.utils import AsyncResult
 from kazoo.protocol import serialization as wire
+from kazoo.recipe import lock as lock_recipes
 from kazoo.recipe.lease import MultiNonBlockingLease, NonBlockingLease
 from kazoo.retry import ForceRetryError, KazooRetry
 
@@ -392,6 +393,8 @@ PATCHES: list[tuple[Any, str, Any]] = [
             (queue, "time"),
         )
     ),
+    # Before kazoo 2.10, the locks import time.monotonic under this name.
+    *([(lock_recipes, "now", _make_clock(EARLIEST_TIME, 1))] if hasattr(lock_recipes, "now") else []),
     *((time, name, _make_clock(EARLIEST_TIME, 10**9)) for name in ("monotonic_ns", "perf_counter_ns")),
     *((time, name, _make_calendar_function(getattr(time, name))) for name in ("gmtime", "localtime")),
     (timeit, "default_timer", _make_clock(EARLIEST_TIME, 1)),

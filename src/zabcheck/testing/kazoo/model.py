@@ -81,6 +81,7 @@ from zabcheck.testing.kazoo.transitions import (
     time_out_request,
     use,
 )
+from zabcheck.testing.kazoo_release import require_supported_kazoo
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
@@ -116,6 +117,7 @@ def build_kazoo_model(
         after: checks the final nodes once all clients have ended, as ``after(client, results)``. ``results`` maps each
             client's name to the value that ``work`` returned, or to ``None`` if it ended with an error or crashed.
     """
+    require_supported_kazoo()
     if work.__code__.co_flags & (inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR):
         raise ContractError(
             f"'{work.__name__}' is a coroutine or generator function, which cannot be checked",

@@ -7,11 +7,9 @@ kazoo's own `start`, `stop`, `close` and `restart` run, with the client's own cl
 from __future__ import annotations
 
 from functools import wraps
-from types import SimpleNamespace
 from typing import Any, NoReturn
 
 from kazoo.client import KazooClient
-from kazoo.handlers import threading as threading_handler
 from kazoo.handlers.threading import SequentialThreadingHandler
 
 from zabcheck.testing.kazoo.connection import ModelSocket, OrderedSet
@@ -99,6 +97,4 @@ PATCHES: list[tuple[Any, str, Any]] = [
     (SequentialThreadingHandler, "queue_impl", Queue),
     (SequentialThreadingHandler, "_create_thread_worker", _create_worker),
     (SequentialThreadingHandler, "stop", _stop_handler),
-    # A handler that is never stopped must not outlive its replay.
-    (threading_handler, "atexit", SimpleNamespace(register=lambda _: None, unregister=lambda _: None)),
 ]

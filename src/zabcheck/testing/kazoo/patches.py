@@ -203,6 +203,7 @@ _PATCHES: list[tuple[Any, str, Any]] = [
     # No signal arrives, and a client's process does not exit.
     (signal, "signal", lambda *_: signal.SIG_DFL),
     (atexit, "register", lambda function, *_, **__: function),
+    (atexit, "unregister", lambda _: None),
     (sys, "stdout", NullStream()),
     (sys, "stderr", NullStream()),
     (warnings, "warn", lambda *_, **__: None),
