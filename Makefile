@@ -25,7 +25,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SPACE := $() $()
 CLIENTS := $(subst $(SPACE),\ ,$(or $(XDG_CACHE_HOME),$(HOME)/.cache))/zabcheck/clients
 
-.PHONY: verify check gate test test-code test-sweeps test-system test-all rewrite test-refinement test-servers test-conformance test-simulation test-walks test-clients test-projects zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
+.PHONY: verify check gate test test-code test-sweeps test-system test-all rewrite test-refinement test-servers test-conformance test-simulation test-walks test-clients test-projects test-oldest-kazoo zookeeper-jars spark fuzz newest lock lint lint-macos docs dist sanitize sanitize-address sanitize-thread bench clean
 .NOTPARALLEL:
 
 check: .venv/tests  ## the standard suite; with SCOPE, the model zab with those options
@@ -102,6 +102,18 @@ fuzz: .venv/tests  ## the fuzz tests, with FUZZ_SCALE times as many examples and
 
 test-projects: .venv/tests $(CLIENTS)/projects  ## model check the kazoo code of eight projects
 	$(DEV) -m tests.real.projects $(CLIENTS)/projects $(ARGS)
+
+# zabcheck recognizes an installed package by the name of its folder.
+OLDEST_KAZOO := .venv/oldest-kazoo/site-packages
+KAZOO_TESTS := $(addprefix tests/testing/kazoo/,test_kazoo_release.py test_kazoo.py test_own_clients.py) \
+	tests/cli/ensemble/test_function_workload.py::test_correct_code_conforms_and_leaves_no_znodes
+
+test-oldest-kazoo: .venv/tests $(OLDEST_KAZOO)  ## checks of kazoo code, with the oldest kazoo that pyproject.toml allows
+	PYTHONPATH="$(CURDIR)/$(OLDEST_KAZOO)" ZABCHECK_KAZOO=oldest $(DEV) -m pytest -q -m "not long" $(KAZOO_TESTS) $(ARGS)
+
+$(OLDEST_KAZOO): requirements/oldest-kazoo.txt .venv/packages
+	rm -rf $@
+	$(DEV) -m pip $(PIP_INSTALL) --target $@ $(LOCKED) $<
 
 newest:  ## the same as `make test`, with the newest packages instead of the locked ones
 	rm -rf .venv-newest
@@ -236,4 +248,5 @@ lock: .venv/tools  ## upgrade the pinned versions
 	$(LOCK) pyproject.toml --extra dev -o requirements/dev.txt
 	$(LOCK) pyproject.toml --extra test -c requirements/dev.txt -o requirements/test.txt
 	echo uv | $(LOCK) - -c requirements/dev.txt -o requirements/uv.txt
+	grep -o 'kazoo>=[0-9.]*' pyproject.toml | $(LOCK) - --resolution lowest-direct -o requirements/oldest-kazoo.txt
 	$(LOCK) --group docs -o requirements/docs.txt

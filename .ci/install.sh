@@ -40,7 +40,9 @@ apt=$!
 
 step "Locked packages"
 "$PYTHON" -m venv .venv
-.venv/bin/pip download -q --no-deps --require-hashes -r requirements/dev.txt -d "$work/packages"
+for locked in dev oldest-kazoo; do
+    .venv/bin/pip download -q --no-deps --require-hashes -r requirements/$locked.txt -d "$work/packages"
+done
 # From here on pip and make install these, whatever they are asked for, and no others.
 export PIP_NO_INDEX=1 PIP_FIND_LINKS="$work/packages"
 make .venv/tests
