@@ -34,7 +34,7 @@ DESCRIPTION = """\
 Collect the configuration, logs, data directories and a `srvr` probe from the members of an ensemble,
 and write one archive for `zabcheck validate`. Nothing on the servers is changed. Given a single ssh
 host, also collect the other hosts in its server.N lines. The archive holds all znode values and ACLs;
-only the passwords and comments in zoo.cfg are left out.
+zoo.cfg loses its comments, and the values of the settings that zabcheck does not know.
 
 examples:
   zabcheck collect admin@zk1.example.com
