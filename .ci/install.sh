@@ -26,6 +26,7 @@ install_optional_tools() {
     command -v mvn >/dev/null || groups+=(maven)
     command -v chromium >/dev/null || groups+=(chromium)
     [ -x /usr/sbin/sshd ] || groups+=(openssh-server)
+    command -v sudo >/dev/null || groups+=(sudo)
     { command -v ip && command -v nft; } >/dev/null || groups+=("iproute2 nftables")
     command -v mpirun >/dev/null || groups+=(openmpi-bin)
     [ ${#groups[@]} -gt 0 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
@@ -62,6 +63,7 @@ else
     echo "ci: Chromium is not there and could not be installed: the tests of pages are skipped"
 fi
 [ -x /usr/sbin/sshd ] || echo "ci: sshd is not there and could not be installed: the tests of collection over ssh are skipped"
+command -v sudo >/dev/null || echo "ci: sudo is not there and could not be installed: the test of collect --sudo is skipped"
 if command -v mpirun >/dev/null; then
     export ZABCHECK_MPI=required
 else

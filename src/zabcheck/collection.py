@@ -28,7 +28,7 @@ from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import parse_server_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import BinaryIO
 
 Transport = Literal["ssh", "docker", "kubectl"]
@@ -98,7 +98,8 @@ class Member:
     @property
     def has_read_disk(self) -> bool:
         """Whether the script has ended normally and kept the ``myid``, which it does only with the whole disk."""
-        return self._process.returncode == 0 and self.files is not None and (self.files / "myid").exists()
+        has_id = self.files is not None and self.sid is not None and (self.files / "myid").exists()
+        return self._process.returncode == 0 and has_id
 
     @property
     def files(self) -> Path | None:
@@ -175,12 +176,12 @@ class Collection:
     """The members of one ensemble, with their files in a temporary directory."""
 
     def __init__(
-        self, folder: Path, transport: Transport, logs: str, ssh_config: str, watched_pipe: int
+        self, folder: Path, transport: Transport, logs: str, variables: Mapping[str, str], watched_pipe: int
     ) -> None:
         self.members: list[Member] = []
         self._folder, self._transport, self._logs = folder, transport, logs
         self._watched_pipe = watched_pipe
-        self._environment = os.environ | {"COLLECT_PAUSE": "1", "COLLECT_SSH_CONFIG": ssh_config}
+        self._environment = {**os.environ, "COLLECT_PAUSE": "1", **variables}
 
     def run(
         self, targets: Sequence[tuple[str, str]], timeout: float, on_progress: Callable[[str], None]
@@ -280,7 +281,9 @@ class Collection:
 
 
 @contextmanager
-def open_collection(transport: Transport, logs: str = "", ssh_config: str = "") -> Iterator[Collection]:
+def open_collection(
+    transport: Transport, logs: str = "", ssh_config: str = "", *, sudo: bool = False
+) -> Iterator[Collection]:
     """Yield an empty collection. Afterwards, stop its scripts and delete its files."""
     folder = tempfile.TemporaryDirectory(prefix="zabcheck-collect-")
     watched_pipe, write_end = os.pipe()
@@ -291,7 +294,8 @@ def open_collection(transport: Transport, logs: str = "", ssh_config: str = "") 
         stderr=subprocess.DEVNULL,
         start_new_session=True,
     )
-    collection = Collection(Path(folder.name), transport, logs, ssh_config, watched_pipe)
+    variables = {"COLLECT_SSH_CONFIG": ssh_config, "COLLECT_SUDO": "1" if sudo else ""}
+    collection = Collection(Path(folder.name), transport, logs, variables, watched_pipe)
     try:
         yield collection
     finally:

@@ -63,6 +63,16 @@ def test_only_the_user_can_read_the_copies(tmp_path, is_repeated):
 
 
 @pytest.mark.slow
+def test_does_not_write_through_a_link(tmp_path):
+    create_server(tmp_path)
+    (tmp_path / "out").mkdir()
+    (tmp_path / "out/s2").symlink_to("../logs")
+    done = collect(tmp_path, "zoo.cfg", "logs", "out")
+    assert (done.returncode, "'out/s2' is a link" in done.stderr) == (2, True)
+    assert [path.name for path in (tmp_path / "logs").iterdir()] == ["zookeeper.log"]
+
+
+@pytest.mark.slow
 def test_a_folder_that_is_named_after_its_log_is_private(tmp_path):
     (tmp_path / "stopped").write_text("exited")
     (tmp_path / "out/s2").mkdir(parents=True)

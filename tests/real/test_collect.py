@@ -6,7 +6,7 @@ import shutil
 import socket
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import pytest
@@ -48,45 +48,54 @@ def ensemble(tmp_path):
             ensemble.kill(sid)
 
 
-@pytest.fixture
-def ssh_config(tmp_path):
-    """A client configuration that sends every host to one sshd, and 127.0.0.N to the directory of server N."""
+@contextmanager
+def run_sshd(folder, settings, wrapper=()):
+    """Run an sshd with new keys on a loopback port, as an argument of ``wrapper``. Yield the options for a client."""
     for name in ("host_key", "user_key"):
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", tmp_path / name], check=True)
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / name], check=True)
     (port,) = free_ports(1)
-    (tmp_path / "sshd_config").write_text(f"""
+    (folder / "sshd_config").write_text(f"""
         ListenAddress 127.0.0.1:{port}
-        HostKey {tmp_path}/host_key
-        AuthorizedKeysFile {tmp_path}/user_key.pub
+        HostKey {folder}/host_key
         AuthenticationMethods publickey
         StrictModes no
         PermitUserRC no
         PidFile none
+        {settings}
+    """)
+    (folder / "known_hosts").write_text(f"* {(folder / 'host_key.pub').read_text()}")
+    log = folder / "sshd.log"
+    with subprocess.Popen([*wrapper, SSHD, "-D", "-f", folder / "sshd_config", "-E", log]) as server:
+        try:
+            wait_until(lambda: server.poll() is not None or (log.exists() and log.read_text()), "sshd starts")
+            assert "Server listening" in log.read_text(), log.read_text()
+            yield f"""
+                HostName 127.0.0.1
+                Port {port}
+                IdentityFile {folder}/user_key
+                IdentityAgent none
+                KexAlgorithms curve25519-sha256
+                UserKnownHostsFile {folder}/known_hosts
+            """
+        finally:
+            server.kill()
+
+
+@pytest.fixture
+def ssh_config(tmp_path):
+    """A client configuration that sends every host to one sshd, and 127.0.0.N to the directory of server N."""
+    settings = f"""
+        AuthorizedKeysFile {tmp_path}/user_key.pub
         AcceptEnv SERVER
         SetEnv HOME={tmp_path}
         ForceCommand cd {tmp_path}/servers/$SERVER && exec $SSH_ORIGINAL_COMMAND
-    """)
-    (tmp_path / "known_hosts").write_text(f"* {(tmp_path / 'host_key.pub').read_text()}")
-    hosts = "".join(f"Host 127.0.0.{sid}\nSetEnv SERVER=s{sid}\n" for sid in SIDS)
-    (tmp_path / "ssh_config").write_text(f"""{hosts}
-        Host *
-        HostName 127.0.0.1
-        Port {port}
-        IdentityFile {tmp_path}/user_key
-        IdentityAgent none
-        KexAlgorithms curve25519-sha256
-        UserKnownHostsFile {tmp_path}/known_hosts
-    """)
+    """
     if os.geteuid() == 0:
         Path("/run/sshd").mkdir(exist_ok=True)  # the empty root directory of sshd's unprivileged process
-    log = tmp_path / "sshd.log"
-    with subprocess.Popen([SSHD, "-D", "-f", tmp_path / "sshd_config", "-E", log]) as server:
-        try:
-            wait_until(lambda: log.exists() and log.read_text(), "sshd starts")
-            assert "Server listening" in log.read_text(), log.read_text()
-            yield tmp_path / "ssh_config"
-        finally:
-            server.terminate()
+    with run_sshd(tmp_path, settings) as options:
+        hosts = "".join(f"Host 127.0.0.{sid}\nSetEnv SERVER=s{sid}\n" for sid in SIDS)
+        (tmp_path / "ssh_config").write_text(f"{hosts}Host *{options}")
+        yield tmp_path / "ssh_config"
 
 
 def read_tree(folder):

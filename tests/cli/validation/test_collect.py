@@ -31,7 +31,7 @@ cd "$HOSTS/$name" 2>/dev/null || { echo "cannot reach $name" >&2; exit 255; }
 [ ! -e hook ] || . ./hook
 enter() {
     [ ! -e stopped ] || { echo "not running" >&2; exit 1; }
-    rebase="s:([ -])/(proc|conf|opt|etc|usr|var)/:\\1$PWD/\\2/:g"
+    rebase="s:([ -])/(proc|conf|data|opt|etc|usr|var)/:\\1$PWD/\\2/:g"
     case $* in *QuorumPeerMain*) set -- sh -c "$3" sh sh -c "$(printf %s "$7" | sed -E "$rebase")" sh "$9" ;; esac
     printf '%s\n' "$name $(printf %s "$*" | tr '\n' ' ')" >>"$HOSTS/commands"
     send "$@"
@@ -482,7 +482,7 @@ def test_names_from_a_server_are_data(zabcheck, hosts):
     for name in names:
         (hosts / "zk1/logs" / name).write_text(name)
     (hosts / "zk2/logs/x\n..").mkdir()
-    (hosts / "zk3/data/myid").write_text("../1")
+    (hosts / "zk3/data/myid").write_text("1\n../2")
     outcome = zabcheck("collect", *MEMBERS, *OPTIONS)
     files = read_archive()
     assert [files[f"s1/{name}"].decode() for name in names] == names
@@ -519,6 +519,7 @@ def test_text_from_a_login_script_is_not_copied(zabcheck, hosts):
         "zk1 -o missing/out.tar.gz",
         "zk1 -o out.zip",
         "--docker --kubectl zk1",
+        "--docker --sudo zk1 --zoo-cfg zoo.cfg",
         "other",
         "zk1",
         "--docker other",

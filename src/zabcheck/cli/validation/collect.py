@@ -37,7 +37,7 @@ host, also collect the other hosts in its server.N lines. The archive holds all 
 zoo.cfg loses its comments, and the values of the settings that zabcheck does not know.
 
 examples:
-  zabcheck collect admin@zk1.example.com
+  zabcheck collect --sudo admin@zk1.example.com
   zabcheck collect --kubectl prod/zk-0 prod/zk-1 prod/zk-2
   zabcheck collect --docker zoo1 zoo2 zoo3 -o incident.tar.gz"""
 
@@ -53,6 +53,7 @@ HINTS = {
     "docker": "check the names with `docker ps --all`",
     "kubectl": "check the names with `kubectl get pods`, and write them as NAMESPACE/POD",
 }
+SUDO_HINT = "check that `ssh HOST sudo -n sh -c true` works without a prompt"
 
 
 def build_parser() -> CommandParser:
@@ -63,6 +64,7 @@ def build_parser() -> CommandParser:
     add_option(transports, "--docker", "the members are Docker containers")
     add_option(transports, "--kubectl", "the members are pods, written as [NAMESPACE/]POD[:CONTAINER]")
     add_option(transports, "--ssh-config FILE", "use this file instead of your ssh configuration", default="")
+    add_option(parser, "--sudo", "over ssh, read the files as root; sudo must not need a password")
     help_text = "zoo.cfg on the members (default: that of the running server, or else the usual places)"
     add_option(parser, "--zoo-cfg REMOTE_FILE", help_text, default="")
     help_text = "the log directory on the members (default: found like zoo.cfg; for a container, its output)"
@@ -81,6 +83,9 @@ def run(arguments: Sequence[str]) -> int:
     from zabcheck.reports.tty.summary import print_summary
 
     transport: Transport = "docker" if args.docker else "kubectl" if args.kubectl else "ssh"
+    if args.sudo and transport != "ssh":
+        hint = f"omit --sudo; `{transport} exec` already runs as the container's user"
+        raise UsageError(f"--sudo works only over ssh, not with --{transport}", hint=hint)
     output = args.output or time.strftime("zookeeper-%Y%m%dT%H%M%SZ.tar.gz", time.gmtime())
     if not output.endswith((".tar.gz", ".tgz")):
         raise UsageError(f"--output: '{output}' does not end in .tar.gz", hint="the archive is a gzipped tar")
@@ -92,13 +97,15 @@ def run(arguments: Sequence[str]) -> int:
     try:
         with (
             InterruptHandler(),
-            open_collection(transport, args.log_dir, args.ssh_config) as collection,
+            open_collection(transport, args.log_dir, args.ssh_config, sudo=args.sudo) as collection,
             _show_progress(collection, quiet=args.quiet) as show,
         ):
             collection.run(targets, args.timeout, show)
             if not any(member.files for member in collection.members):
                 errors = "; ".join(f"{member.name}: {member.gaps[-1]}" for member in collection.members)
-                hint = f"{HINTS[transport]}; give the path of zoo.cfg with --zoo-cfg"
+                hint = (
+                    f"{SUDO_HINT if args.sudo else HINTS[transport]}; give the path of zoo.cfg with --zoo-cfg"
+                )
                 raise UsageError(f"nothing was collected: {errors}", hint=hint)
             show(f"writing {output}")
             with open_replacement(Path(output)) as stream:
