@@ -67,6 +67,7 @@ LAYOUTS = {
 }
 
 
+@pytest.mark.long_cases("in-data-dir", "without-members", "other-instance", "running")
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_takes_the_configuration_in_use(zabcheck, home, layout):
     write_files(home, LAYOUTS[layout])
@@ -110,9 +111,18 @@ def test_reads_a_myid_like_zookeeper(zabcheck, home, myid):
     assert read_archive()["s2/myid"] == myid
 
 
-@pytest.mark.parametrize(
-    "myid", [b"replace this text with the id (1-255)\n", b"zk-2\n", b"2 \n", b"2\0", b"\xef\xbb\xbf2", b""]
-)
+INVALID_IDS = {
+    "placeholder": b"replace this text with the id (1-255)\n",
+    "pod-name": b"zk-2\n",
+    "blank": b"2 \n",
+    "nul": b"2\0",
+    "byte-order-mark": b"\xef\xbb\xbf2",
+    "empty": b"",
+}
+
+
+@pytest.mark.long_except("placeholder", "pod-name")
+@pytest.mark.parametrize("myid", INVALID_IDS.values(), ids=INVALID_IDS)
 def test_copies_an_invalid_myid_and_says_why_the_server_does_not_start(zabcheck, home, myid):
     write_files(home, {"conf/zoo.cfg": STATIC})
     (home / "lib/data/myid").write_bytes(myid)
