@@ -97,6 +97,23 @@ def test_names_both_files_if_either_may_be_in_use(zabcheck, home, layout):
     assert not any("version-2" in name or "zoo.cfg" in name for name in read_archive())
 
 
+@pytest.mark.parametrize("data", ["lib", "lib/data"], ids=["unused-data-dir", "data-of-an-ensemble"])
+def test_does_not_take_a_sample_that_is_the_only_file(zabcheck, home, data):
+    write_files(home, {"etc/kafka/zookeeper.properties": f"dataDir={{home}}/{data}\n"})
+    output = collect(zabcheck)
+    assert output.startswith("incomplete:")
+    assert "zookeeper.properties' may be only a sample" in output
+    assert not any("version-2" in name or "zoo.cfg" in name for name in read_archive())
+
+
+def test_takes_the_file_of_a_stopped_standalone_server(zabcheck, home):
+    write_files(home, {"conf/zoo.cfg": DATA})
+    for path in home.glob("lib/data/version-2/*Epoch"):
+        path.unlink()
+    assert "sample" not in collect(zabcheck).replace(str(home), "")
+    assert "s2/version-2/snapshot.0" in read_archive()
+
+
 def test_takes_no_other_file_for_the_missing_one_of_a_running_server(zabcheck, home):
     write_files(home, {"conf/zoo.cfg": STATIC, "proc/7/cmdline": f"java\0{MAIN_CLASS}\0{{home}}/gone.cfg\0"})
     assert "cannot find the zoo.cfg of the running server" in collect(zabcheck)
