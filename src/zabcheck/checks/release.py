@@ -16,7 +16,12 @@ from zabcheck.checker.exploration.watchdog import enforce_limits, poll_deadline,
 from zabcheck.checker.result import append_remarks
 from zabcheck.checks.suite import RELEASE_CHECK, list_model_flags, make_model_error
 from zabcheck.checks.widening import replay_known_bugs
-from zabcheck.formats.config.audit import describe_storage_risks
+from zabcheck.formats.config.audit import (
+    REFUSES_RECENT_SYNTAX,
+    describe_recent_syntax,
+    describe_storage_risks,
+    read_all_settings,
+)
 from zabcheck.formats.config.zoo_cfg import read_ensemble
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper import model
@@ -24,7 +29,7 @@ from zabcheck.model.zookeeper.catalog.defects import Feature
 from zabcheck.model.zookeeper.catalog.releases import list_known_bugs, list_upgrades
 from zabcheck.model.zookeeper.catalog.single_server import NEEDS_SECOND_SERVER
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_settings
-from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, is_in_ranges
+from zabcheck.model.zookeeper.catalog.versions import FIXED, NEWEST_RELEASE, is_in_ranges
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
 
 if TYPE_CHECKING:
@@ -87,7 +92,7 @@ def check_release(
         for bug in list_known_bugs(release)
     )
     # Even a note on the release is a warning here, because the patches of one line have different bugs.
-    warnings = [*plain.remarks, *plain.warnings, *_list_warnings(ensemble, file)]
+    warnings = [*plain.remarks, *plain.warnings, *_list_warnings(ensemble, file, release)]
     warnings += (
         [f"some bugs were not replayed, because {reason}"] if replayed and reason != NOT_REPLAYED else []
     )
@@ -112,7 +117,9 @@ def _describe_size(ensemble: EnsembleConfig) -> str:
     return f"{format_count(len(ensemble.voters), 'voter')}{observers}{dynamic_file}"
 
 
-def _list_warnings(ensemble: EnsembleConfig, file: str) -> Iterator[str]:
+def _list_warnings(ensemble: EnsembleConfig, file: str, release: str) -> Iterator[str]:
+    if release != FIXED and is_in_ranges(release, REFUSES_RECENT_SYNTAX):
+        yield from describe_recent_syntax(read_all_settings(ensemble))
     yield from describe_storage_risks(ensemble.settings)
     for setting in find_unmodeled_settings(ensemble.settings):
         if setting.guarantee and setting.key != Feature.OBSERVER_MASTERS:  # that one has a row

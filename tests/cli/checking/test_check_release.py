@@ -324,6 +324,15 @@ def test_every_result_says_that_a_release_is_newer_than_the_catalog(zabcheck, wr
     assert NEWER in " ".join((outcome.err if output == "--quiet" else outcome.out).split())
 
 
+@pytest.mark.parametrize(("release", "count"), [("3.9.7", 2), ("3.10.0", 0), ("fixed", 0)])
+@pytest.mark.usefixtures("without_replays")
+def test_warns_of_the_settings_that_the_release_refuses(zabcheck, write_config, release, count):
+    write_config(f"{VOTERS}server.4=zk4.example:2888:3888;2181;2182\n", "members")
+    file = write_config(f"{STATIC}autopurge.purgeInterval=30m\ndynamicConfigFile=members\n")
+    output = " ".join(zabcheck("check", "--release", release, "--quorum", file).out.split())
+    assert output.count("needs ZooKeeper 3.10; earlier releases refuse to start") == count
+
+
 @pytest.mark.slow
 def test_a_sweep_a_gate_and_a_listing_say_so_too(zabcheck, write_config):
     gate = write_config(

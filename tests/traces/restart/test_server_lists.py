@@ -195,6 +195,30 @@ def test_nor_does_one_in_which_old_lists_can_elect_a_second_leader(tmp_path):
     assert validate(folder).advice.kind.name == "KEEP_STOPPED"
 
 
+TWO_CLIENT_PORTS = THREE.removeprefix("dataDir=/data\n").replace(":3888", ":3888;2181;2182")
+DYNAMIC = "dataDir=/data\ndynamicConfigFile=/conf/zoo.cfg.dynamic\n"
+PURGE = "autopurge.purgeInterval=30m\n"
+SYNTAX_OF_3_10 = {
+    "time-unit": {"zoo.cfg": THREE + PURGE},
+    "time-unit-with-dynamic-file": {
+        "zoo.cfg": DYNAMIC + PURGE,
+        "zoo.cfg.dynamic": THREE.removeprefix("dataDir=/data\n"),
+    },
+    "client-ports": {"zoo.cfg": f"dataDir=/data\n{TWO_CLIENT_PORTS}"},
+    "client-ports-in-dynamic-file": {"zoo.cfg": DYNAMIC, "zoo.cfg.dynamic": TWO_CLIENT_PORTS},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("files", SYNTAX_OF_3_10.values(), ids=SYNTAX_OF_3_10)
+def test_no_start_with_a_setting_that_the_release_refuses(folder, files):
+    for name, text in files.items():
+        (folder / "s3" / name).write_text(text)
+    result = check(folder, release="3.9.7")
+    assert (list_doubts(result), result.plan.procedure) == ([("refused setting", (3,))], None)
+    assert check(folder, release="3.10.0").verdict == "holds"
+
+
 def test_the_given_file_hides_no_oracle(folder, given):
     (folder / "s3/zoo.cfg").write_text(f"{THREE}oraclePath=/oracle\n")
     assert list_doubts(check(folder, quorum=given)) == [("oracle quorum", ())]
