@@ -94,6 +94,7 @@ def test_takes_only_logs_from_the_log_directory(tmp_path, arguments):
     logs = {"zookeeper.log", "zookeeper.log.1", "zookeeper.log-20260101.gz", "zookeeper-zk.conf.example.out"}
     others = (
         "keystore.jks server.p12 jaas.conf java_pid7.hprof zookeeper.out.hprof.gz zookeeper.log.jks id_rsa"
+        " zookeeper.out.hprof.tar.gz zookeeper.out.hprof-2026-01-01.xz zk.log.example.keystore zk.log.p12.bak"
     )
     for name in (*logs, *others.split()):
         (tmp_path / "logs" / name).write_text(name)
