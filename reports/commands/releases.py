@@ -123,7 +123,8 @@ def describe_upgrades(upgrades: Sequence[Upgrade]) -> list[Field]:
 def _describe_changes(upgrade: Upgrade, nearer: Upgrade | None) -> str:
     if not (upgrade.fixes or upgrade.adds):
         return f"{upgrade.release}, the newest patch of this series, has the same cataloged bugs"
-    verb = "also fixes" if nearer and nearer.fixes else "fixes"
+    keeps_fixes = nearer and nearer.fixes and all(bug in upgrade.fixes for bug in nearer.fixes)
+    verb = "also fixes" if keeps_fixes else "fixes"
     repeats_adds = nearer and nearer.adds and nearer.adds == upgrade.adds
     added = "the same bugs" if repeats_adds else _name_worst(upgrade.adds, 3)
     text = f"{upgrade.release} {verb} {_name_worst(upgrade.first_fixes, 2)}. It adds {added}"

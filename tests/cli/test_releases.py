@@ -58,6 +58,12 @@ def test_advice_names_no_older_release(zabcheck, tmp_path, release) -> None:
         assert bool(named) == (version_key(release) < (3, 10))
 
 
+def test_a_later_series_that_lacks_a_fix_does_not_claim_it(zabcheck) -> None:
+    """Only the 3.4 line has the fix of ZOOKEEPER-1549."""
+    assert "3.8.8 fixes" in zabcheck("releases", "3.4.5").out
+    assert "3.8.8 also fixes" in zabcheck("releases", "3.6.0").out
+
+
 @pytest.mark.slow
 def test_the_loss_without_a_fault_is_the_first_row(zabcheck) -> None:
     for arguments in (("bugs",), ("releases", "3.9.5"), ("releases", "3.8.7")):
