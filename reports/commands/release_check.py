@@ -74,15 +74,16 @@ def detail_release_check(result: ReleaseCheck) -> Summary:
         f"{sum(bug['harms_data'] for bug in bugs)} can {DATA_HARM_PHRASE}, worst first. A bug that is "
         '"replayed" has a counterexample on the model of this ensemble; one that "may apply" is not ruled out'
     )
+    upgrades = describe_upgrades(result.upgrades) if bugs else []
+    # Upgrades that fix no data bug must not push the worst bugs off the first screen.
+    is_urgent = any(each.fixes_data_bug for each in result.upgrades)
+    before, after = (upgrades, []) if is_urgent else ([], upgrades)
     return Summary(
         result.verdict,
         _describe_verdict(result),
-        (
-            *label_warnings(result.warnings),
-            *((Field("Known bugs", count), *describe_upgrades(result.upgrades)) if bugs else ()),
-        ),
+        (*label_warnings(result.warnings), *([Field("Known bugs", count)] if bugs else []), *before),
         lambda console: print_advice(console, bugs),
-        (Field("Excluded", _describe_exclusions(result.exposures)), CATALOG_NOTE),
+        (*after, Field("Excluded", _describe_exclusions(result.exposures)), CATALOG_NOTE),
         next_commands=tuple(("Details", f"zabcheck bugs {bug['name']}") for bug in bugs[:1]),
     )
 

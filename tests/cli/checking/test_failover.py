@@ -46,7 +46,7 @@ def test_a_pass_leads_with_both_guarantees_and_their_evidence(zabcheck, golden_o
     )
     assert outcome.status == 0
     golden_output(outcome)
-    assert "`zabcheck check failover --release 3.9.6 " in zabcheck("check", *SMALL, "--verbose").out
+    assert "`zabcheck check failover --release 3.10.0 " in zabcheck("check", *SMALL, "--verbose").out
     result = read_json("result.json")
     assert result["vacuous"] == []
     assert [result["property_details"][name]["coverage_goal"]["reached"] for name in ("P1s", "P2")] == [
@@ -135,7 +135,7 @@ def test_a_counterexample_replays_and_its_recording_is_rejected(zabcheck, query,
 @pytest.mark.slow
 def test_the_printed_command_shows_the_newest_cataloged_release_losing_a_write(zabcheck, golden):
     command = shlex.split(
-        re.search(r"`zabcheck (check .*3.9.6.*)`", zabcheck("check", *SMALL, "--verbose").out)[1]
+        re.search(r"`zabcheck (check .*3.10.0.*)`", zabcheck("check", *SMALL, "--verbose").out)[1]
     )
     outcome = zabcheck(*command, "--json", "run.json")
     result = read_json("run.json")

@@ -34,7 +34,7 @@ FAULTS: dict[str, dict[str, Any]] = {
 }
 
 
-@pytest.mark.long_except("3.8.4", "3.8.7")
+@pytest.mark.long_except("3.8.4", "3.8.8")
 @pytest.mark.parametrize("release", DISTINCT_RELEASES)
 def test_rules_accept_every_release_with_every_fault(release: str) -> None:
     """The rules find no violation in a random run, unless the model considers the run unsafe."""
