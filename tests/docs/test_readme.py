@@ -13,7 +13,7 @@ import pytest
 from zabcheck.checker import native_available
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
-from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
+from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, version_key
 from zabcheck.model.zookeeper.presets import suite
 
 ROOT = Path(__file__).parents[2]
@@ -39,7 +39,7 @@ def test_the_conformance_figure_is_that_of_the_accuracy_page() -> None:
 
 
 def test_the_finding_names_the_releases_of_the_catalog() -> None:
-    releases = sorted(find_bug("trunc-of-committed").reproduced_on)
+    releases = sorted(find_bug("trunc-of-committed").reproduced_on, key=version_key)
     assert f"unmodified servers from {releases[0]} to {releases[-1]}" in README
 
 

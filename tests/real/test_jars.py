@@ -58,9 +58,9 @@ def test_a_failed_download_gives_its_reason_and_leaves_no_folder(cache, tmp_path
 
 def test_campaigns_draw_from_the_cache_and_tests_do_not(cache, monkeypatch):
     monkeypatch.setattr(jars, "is_installed", lambda: False)
-    assert command.main(["3.10.0", "3.4.14", "3.6.3", "3.9.6"]) == 0
+    assert command.main(["3.10.1", "3.4.14", "3.6.3", "3.9.6"]) == 0
     builds = jars.find_builds()
-    assert list(builds.items()) == [(release, cache / release) for release in ("3.6.3", "3.9.6", "3.10.0")]
+    assert list(builds.items()) == [(release, cache / release) for release in ("3.6.3", "3.9.6", "3.10.1")]
     assert {jars.draw_release(builds, seed) for seed in range(0, 60, 3)} == builds.keys()
     assert jars.list_tested_builds() == ["Debian", "3.8.6", "3.9.6"]
 
