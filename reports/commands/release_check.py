@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from itertools import groupby
+from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from rich.console import Console
 
-    from zabcheck.traces.results.release_check import Exposure, ReleaseCheck, Upgrade
+    from zabcheck.traces.results.release_check import Bug, Exposure, ReleaseCheck, Upgrade
 
 REPLAYED_MARK = "!"
 # The key under which the default screen groups the bugs that only an upgrade addresses.
@@ -58,7 +58,7 @@ def summarize_release_check(result: ReleaseCheck, commands: Sequence[tuple[str, 
         label_warnings(result.warnings),
         lambda console: _print_actions(console, by_action, result.upgrades),
         (
-            *(describe_upgrades(result.upgrades) if has_own_upgrade_lines else []),
+            *(_summarize_upgrades(result.upgrades) if has_own_upgrade_lines else []),
             _count_other_bugs(result, possible),
             DETAILS,
         ),
@@ -121,26 +121,43 @@ def _print_action(console: Console, text: str, exposures: Sequence[Exposure]) ->
     print_wrapped(console, Text("; ").join(_name_by_harm(exposures)), indent=4, hanging=2)
 
 
+def _summarize_upgrades(upgrades: Sequence[Upgrade]) -> list[Field]:
+    """Return the lines on upgrades for a screen on which no action is an upgrade."""
+    if upgrades and not any(each.fixes_data_bug for each in upgrades):
+        releases = " or ".join(each.release for each in upgrades)
+        return [Field("Upgrade", f"{releases} would fix none of these; see --verbose")]
+    return describe_upgrades(upgrades)
+
+
 def _print_upgrades(console: Console, upgrades: Sequence[Upgrade], exposures: Sequence[Exposure]) -> None:
-    """Print each bug under the nearest upgrade that fixes it. The steps are printed once."""
-    nearer, steps = None, [upgrades[0].steps]
-    for upgrade in upgrades:
-        if fixed := [each for each in exposures if each.bug in upgrade.first_fixes]:
-            reason = [f"{nearer.release} still has the following bugs"] if nearer else []
-            _print_action(console, ". ".join((*reason, _describe_upgrade_action(upgrade), *steps)), fixed)
-            steps = []
-        nearer = upgrade
+    """Print each bug under the nearest upgrade that fixes it. The first of those upgrades has the steps."""
+    fixed = {each.release: [item for item in exposures if item.bug in each.first_fixes] for each in upgrades}
+    useful = [each for each in upgrades if fixed[each.release]]
+    first, patch = useful[0], upgrades[0]
+    reason = (
+        f"{patch.release} still has the following bugs. " if patch.is_patch and patch is not first else ""
+    )
+    added = _describe_added(first.adds)
+    action = f"Upgrade to {_name_target(first)}{added and f', but it adds {added}'}"
+    _print_action(console, f"{reason}{action}. {first.steps}", fixed[first.release])
+    for nearer, upgrade in pairwise(useful):
+        adds_more = nearer.adds and all(bug in upgrade.adds for bug in nearer.adds)
+        further = _describe_added(bug for bug in upgrade.adds if not (adds_more and bug in nearer.adds))
+        warning = further and f". It {'also adds' if adds_more else 'adds'} {further}"
+        _print_action(console, f"These need {_name_target(upgrade)}{warning}", fixed[upgrade.release])
 
 
-def _describe_upgrade_action(upgrade: Upgrade) -> str:
-    """Describe an upgrade with every bug that it adds and that can harm data."""
+def _name_target(upgrade: Upgrade) -> str:
+    return f"{upgrade.release} and {upgrade.needs}" if upgrade.needs else upgrade.release
+
+
+def _describe_added(added: Iterable[Bug]) -> str:
+    """Name those of the sorted bugs that can harm data."""
     groups = groupby(
-        (bug for bug in upgrade.adds if bug.harms_data),
+        (bug for bug in added if bug.harms_data),
         lambda bug: bug.harm.label if bug.faults else f"{bug.harm.label} without a fault",
     )
-    added = "; ".join(f"{', '.join(bug.name for bug in bugs)} ({harm})" for harm, bugs in groups)
-    target = f"{upgrade.release} and {upgrade.needs}" if upgrade.needs else upgrade.release
-    return f"Upgrade to {target}, but it adds {added}" if added else f"Upgrade to {target}"
+    return "; ".join(f"{', '.join(bug.name for bug in bugs)} ({harm})" for harm, bugs in groups)
 
 
 def _name_by_harm(exposures: Iterable[Exposure]) -> Iterator[Text]:

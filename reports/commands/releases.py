@@ -37,6 +37,7 @@ CATALOG_NOTE = Field(
     "Note",
     f"* is not modeled. The catalog ends at {NEWEST_RELEASE}, and has selected consensus bugs, not every ZooKeeper bug",
 )
+STEPS_FROM_ANY_RELEASE = Field("Upgrade", f"{UPGRADE_STEPS}. These steps were not tried from 3.4 or 3.5")
 FIXED_NOTE = (
     "'fixed' is not a release, but ZooKeeper with the proposed fixes. It still has reconfig-joiner-ahead, "
     "and does not address the bugs that are not modeled."
@@ -194,7 +195,7 @@ def print_bug(console: Console, bug: JsonObject) -> None:
     """Print one bug's symptoms, cause and affected releases, and the command that reproduces it."""
     _print_row(console, bug, bug["remedy"])
     symptoms = (Field("Trigger", bug["trigger"]), Field("Signs", bug["sign"] or "None known."))
-    upgrade = [] if bug["is_open"] else [Field("Upgrade", UPGRADE_STEPS)]
+    upgrade = [] if bug["is_open"] else [STEPS_FROM_ANY_RELEASE]
     print_fields(console, (*_list_advice(bug), *upgrade, *symptoms), LABEL_WIDTH)
     if bug["url"]:
         status = (Field("Affects", bug["affected"]), Field("Issue", bug["url"]))
@@ -270,6 +271,6 @@ def print_release_table(
         "Counts cover selected consensus bugs, not every ZooKeeper bug. "
         f"Data bugs can {DATA_HARM_PHRASE}. {FIXED_NOTE}"
     )
-    fields = Field("Adds", f"at worst {worst}"), Field("Upgrade", UPGRADE_STEPS), Field("Note", note)
+    fields = Field("Adds", f"at worst {worst}"), STEPS_FROM_ANY_RELEASE, Field("Note", note)
     print_fields(console, fields, len("Details"))
     print_next_commands(console, (("Details", "zabcheck releases RELEASE"),))

@@ -76,11 +76,10 @@ class Feature(StrEnum):
 
 CRASH, DISCONNECT, DISK_ERROR, POWER_LOSS = Fault
 NO_ACTION = "none known"
-ON_COPIES = "on a copy of all servers' data and zoo.cfg. Follow its plan and warnings"
 # A plain rolling upgrade can lose znodes by replay-unlinks-znode and by torn-multi.
 UPGRADE_STEPS = (
-    "To upgrade from 3.6 or later, stop the clients. Before each server starts on release NEW, "
-    f"run `zabcheck validate DIR --release NEW` {ON_COPIES}"
+    "Stop the clients, and run `zabcheck validate DIR --release NEW` on a copy of all servers' data and zoo.cfg "
+    "before each start. Follow all its advice"
 )
 
 

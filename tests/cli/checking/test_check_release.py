@@ -126,7 +126,7 @@ def test_the_screen_names_every_bug_that_harms_data_and_each_action_once(
         report = json.loads((tmp_path / "r.json").read_bytes())
         bugs = [bug for bug in report["all_bugs"] if bug["harms_data"] and bug["status"] != "excluded"]
         upgrades = [report["upgrade"], *report["upgrade"]["later"]] if report["upgrade"] else []
-        advised = [each for each in upgrades if f"Upgrade to {each['release']}" in text]
+        advised = [each for each in upgrades if re.search(f"(Upgrade to|These need) {each['release']}", text)]
         added = [name for each in advised for name in each["adds"] if find_bug(name).harms_data]
         targets = {
             bug["action"].split()[2].rstrip(",") for bug in bugs if bug["action"].startswith("upgrade")

@@ -149,7 +149,7 @@ def test_an_unknown_release_has_the_faults_of_all_that_wrote_such_files(has_dige
     outcome = validate(History("break", has_digests=has_digests).write(tmp_path))
     recovery = outcome.recoveries[0]
     assert (outcome.status, recovery.faults) == (Status.INCONCLUSIVE, FAULTS["break"])
-    assert (recovery.faulty_releases[0], recovery.faulty_releases[-1]) == (oldest, "3.9.6")
+    assert (recovery.faulty_releases[0], recovery.faulty_releases[-1]) == (oldest, "3.10.0")
 
 
 @pytest.mark.slow
@@ -404,12 +404,8 @@ def test_a_backport_counts_for_all_servers_of_that_release(tmp_path):
 def test_a_server_does_not_take_the_release_of_the_others(tmp_path):
     folder = write_ensemble(tmp_path, History("unlink"), outages.serving(), ("3.8.4", "unknown", "3.8.4"))
     assert validate(folder).recoveries[1].faulty_releases == (
-        "3.8.5",
-        "3.8.6",
-        "3.8.7",
-        "3.9.4",
-        "3.9.5",
-        "3.9.6",
+        *("3.8.5", "3.8.6", "3.8.7", "3.8.8"),
+        *("3.9.4", "3.9.5", "3.9.6", "3.9.7", "3.10.0"),
     )
 
 
