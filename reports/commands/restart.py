@@ -104,7 +104,7 @@ def _describe_headline(result: RestartCheck) -> str:
     if result.plan and result.plan.kept and not restart.is_one_order:
         subject += " without the plan's steps"
     if result.verdict == "incomplete":
-        is_repeated = result.plan is not None and result.plan.doubts == restart.limitations
+        is_repeated = result.plan and result.plan.doubts and result.plan.doubts == restart.limitations
         return f"{subject}: {'no start is confirmed' if is_repeated else result.reason}"
     harmful, count = sum(order.is_harmful for order in restart.orders), len(restart.orders)
     if restart.is_one_order:

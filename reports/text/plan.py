@@ -66,7 +66,7 @@ def list_plan_assumptions(plan: RecoveryPlan) -> list[str]:
     texts = (
         text
         for procedure in plan.procedures
-        for text in list_disk_assumptions(procedure.search, plan.release, is_plan=True)
+        for text in list_disk_assumptions(procedure.search, plan.release)
     )
     return [*dict.fromkeys(texts)]
 

@@ -24,6 +24,16 @@ _REFUSE_LINK = (
     'no() { echo "$*" >&2; exit 1; }; for d; do',
     '  [ ! -L "$d/$v" ] || no "$d/$v" is a link: see the restart guide;',
 )
+# Completes a loop that prints the checksums of each folder, and succeeds if they are the expected ones.
+_COMPARE_SUMS = (
+    '  grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" |',
+    "  sort; echo; done | sha256sum | grep -q ^$sum ||",
+)
+_VERIFY_OWN_FILES = (
+    'for d; do (cd "$d/version-2" && sha256sum -- *) 2>/dev/null |',
+    *_COMPARE_SUMS,
+    "  { echo not the supplied files: collect again >&2; exit 1; }",
+)
 _VERIFY = (
     *_REFUSE_LINK,
     '  [ ! -e "$d/$old" ] || [ ! -e "$d/$v" ] || [ ! -e "$d/$new" ] ||',
@@ -31,8 +41,7 @@ _VERIFY = (
     '! ([ "$(cat "$1/$v/currentEpoch")" -gt $epoch ]) 2>/dev/null ||',
     "  no this server has run: get a new plan;",
     'for d; do (cd "$d/$new" || cd "$d/$v" && sha256sum -- *) 2>/dev/null |',
-    '  grep -E " ((log|snapshot)[.][0-9a-f]+([.].*)?|[a-z]+Epoch)$" |',
-    "  sort; echo; done | sha256sum | grep -q ^$sum ||",
+    *_COMPARE_SUMS,
     "  no wrong copy: copy again, or get a new plan; sync;",
 )
 # Even a missing folder is set aside, because that shows a later run, with a new copy, that the step is done.
@@ -81,9 +90,27 @@ def list_link_checks(step: Step) -> dict[int, Lines]:
     """Return, for each server whose disk the step replaces, a command that only refuses a link as the step would."""
     first, *others = _REFUSE_LINK
     return {
-        sid: _format_script((f"{_assign('v', renames[0].path)}; {first}", *others, "done"), renames)
+        sid: _format_script(
+            (f"{_assign('v', renames[0].path)}; {first}", *others, "done"), _list_parents(renames)
+        )
         for sid, renames in _group_replacements(step).items()
     }
+
+
+def list_file_checks(backup: Step) -> dict[int, Lines]:
+    """Return, for each server that may read other folders, a command that refuses unless it has the supplied files."""
+    folders = defaultdict(list)
+    for each in backup.operations:
+        if each.checksum:
+            folders[each.server, each.checksum].append(each.path)
+    return {
+        sid: _format_script((f"export LC_ALL=C sum={checksum};", *_VERIFY_OWN_FILES), paths)
+        for (sid, checksum), paths in folders.items()
+    }
+
+
+def _list_parents(renames: Sequence[Operation]) -> list[str]:
+    return [*dict.fromkeys(posixpath.dirname(each.path) for each in renames)]
 
 
 def _group_replacements(step: Step) -> dict[int, list[Operation]]:
@@ -139,15 +166,14 @@ def _format_replacement(renames: Sequence[Operation]) -> Lines:
         f"export LC_ALL=C {_assign('v', first.path)} epoch={first.max_epoch} sum={first.checksum};",
         f"{_assign('new', renames[-1].path)} {_assign('old', first.target or '')};",
     )
-    return _format_script((*variables, *_VERIFY, *_SET_ASIDE, *_INSTALL), renames)
+    return _format_script((*variables, *_VERIFY, *_SET_ASIDE, *_INSTALL), _list_parents(renames))
 
 
 def _assign(variable: str, path: str) -> str:
     return f"{variable}={quote(posixpath.basename(path))}"
 
 
-def _format_script(script: Lines, renames: Sequence[Operation]) -> Lines:
+def _format_script(script: Lines, folders: Sequence[str]) -> Lines:
     """Return a command that runs a script on a server's folders. All line breaks are within one pair of quotes."""
-    folders = dict.fromkeys(posixpath.dirname(each.path) for each in renames)
     quoted = shlex.quote("\n  ".join(script))
     return tuple(f"sh -ec {quoted} sh {' '.join(map(quote, folders))}".split("\n"))

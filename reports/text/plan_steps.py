@@ -8,7 +8,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.choices import describe_settlement
 from zabcheck.reports.text.load_faults import format_paths
-from zabcheck.reports.text.plan_commands import join_lines, list_command_lines, list_link_checks, quote
+from zabcheck.reports.text.plan_commands import (
+    join_lines,
+    list_command_lines,
+    list_file_checks,
+    list_link_checks,
+    quote,
+)
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
@@ -40,7 +46,7 @@ def describe_steps(steps: Sequence[Step]) -> list[StepText]:
     def describe(step: Step) -> StepText:
         servers = "the server" if is_alone else format_servers(step.servers)
         if step.kind is StepKind.BACK_UP:
-            return _add_link_checks(_describe_backup(step, is_alone=is_alone), steps)
+            return _add_checks(_describe_backup(step, is_alone=is_alone), steps)
         if step.kind is StepKind.VERIFY:
             result = "a Mode and a" if is_alone else "one leader, and on every server a Mode and the same"
             count = f"Node count: {step.znode_count:,}"
@@ -82,24 +88,22 @@ def _describe_backup(step: Step, *, is_alone: bool) -> str:
     if step.with_archived_disks:
         servers = format_servers(step.with_archived_disks)
         sentence += f"; on {servers}, unpack any version-2 that exists only as an archive"
-    if step.with_unconfirmed_log_dirs:
-        servers = format_servers(step.with_unconfirmed_log_dirs)
-        sentence += (
-            f"; on {servers}, go on only if the logs are in the version-2 of the dataLogDir in zoo.cfg"
-        )
     return sentence
 
 
-def _add_link_checks(sentence: str, steps: Sequence[Step]) -> StepText:
-    """Return the first step, which refuses a linked ``version-2`` before anything is copied.
+def _add_checks(sentence: str, steps: Sequence[Step]) -> StepText:
+    """Return the first step, which refuses a linked ``version-2``, or other files than the supplied ones.
 
-    The check is no operation's command, because a program may run that command in place of the backup or the copy.
+    A check is no operation's command, because a program may run that command in place of the backup or the copy.
     """
-    checks = {sid: lines for step in steps for sid, lines in list_link_checks(step).items()}
+    checks = [
+        *list_file_checks(steps[0]).items(),
+        *(each for step in steps for each in list_link_checks(step).items()),
+    ]
     if not checks:
         return StepText(sentence)
-    place = f" on {format_servers(sorted(checks))}" if steps[0].servers[1:] else ""
-    return StepText(f"{sentence}; go on only if this prints nothing{place}", _group_by_lines(checks.items()))
+    place = f" on {format_servers(sorted(dict(checks)))}" if steps[0].servers[1:] else ""
+    return StepText(f"{sentence}; go on only if this prints nothing{place}", _group_by_lines(checks))
 
 
 def _group_by_lines(parts: Iterable[tuple[int, Lines]]) -> list[tuple[str, Lines]]:

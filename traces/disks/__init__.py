@@ -5,6 +5,7 @@
 `gaps`                 the disks that skip the end of an epoch
 `unlinked`             the writes that a later tree lacks, if no log links the two
 `audit`                those two, for a validation
+`chain`                the records of several folders as one sequence
 `forks`                the zxids that stand for two transactions
 `autopurge`            the snapshots that the purge at a start deletes
 `next_start`           a server's release, and the result of its next start, from the next five

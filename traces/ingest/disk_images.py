@@ -237,9 +237,6 @@ class DiskMatcher:
                 guessed.append(self._show(folder))
             elif Sign.DATA_DIR_NAME in self.signs:
                 assumed = self._show(folder)
-        unconfirmed = next(filter(self._is_log_dir_unconfirmed, disk[1:]), None)
-        if unconfirmed and self._is_in_copied_parent(unconfirmed):
-            assumed = self._show(unconfirmed)
         copies = [folder for folder in self._sources if folder not in disk]
         if self._may_complete_disk(copies, disk):
             doubtful += [folder for folder in copies if self._kinds[folder] != {EPOCH}]
@@ -250,23 +247,10 @@ class DiskMatcher:
             unread=self._show(doubtful[0]) if doubtful else None,
             misplaced=self._note or next(misplaced, None),
             assumed=assumed,
-            is_log_dir_unconfirmed=unconfirmed is not None,
             archive=next(filter(None, map(self._find_replacing_archive, disk)), None),
             guessed_parts=tuple(guessed),
             set_aside=frozenset(self._show(folder) for folder in copies if folder in self._set_aside),
         )
-
-    def _is_log_dir_unconfirmed(self, folder: PurePosixPath) -> bool:
-        """Return whether the way from the ``dataDir`` to a folder of logs differs from that in the zoo.cfg."""
-        if not (self._has_only_logs(folder) and self._log_dirs and self._data_dir):
-            return False
-        way = _split_paths(self._data_dir, folder)
-        return all(_split_paths(each.data, each.logs / DATA_FOLDER) != way for each in self._configured)
-
-    def _is_in_copied_parent(self, folder: PurePosixPath) -> bool:
-        """Return whether a folder is below the parent of the ``dataDir``, and that has its name on the server."""
-        data_dir = self._data_dir
-        return data_dir is not None and self._fit_data_dir(data_dir) > 1 and data_dir.parent in folder.parents
 
     def _find_replacing_archive(self, folder: PurePosixPath) -> str | None:
         """Return the archive in the place of a folder of the disk, unless the server could not start without it."""
@@ -530,12 +514,6 @@ def _resolve_folders(folders: Iterable[str], real: RealFolders) -> dict[PurePosi
     resolved = {each: real.resolve(each) for each in sorted(folders)}
     counts = Counter(resolved.values())
     return {path if counts[path] == 1 else PurePosixPath(each): each for each, path in resolved.items()}
-
-
-def _split_paths(one: PurePosixPath, other: PurePosixPath) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the components of two paths below their common ancestor."""
-    shared = count_shared(one.parts, other.parts)
-    return one.parts[shared:], other.parts[shared:]
 
 
 def _is_namesake(name: str) -> bool:

@@ -30,8 +30,6 @@ class DiskLayout:
     misplaced: str | None = None
     # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name and place.
     assumed: str | None = None
-    # Whether the recording has rearranged the two folders, so that a changed ``dataLogDir`` would go unnoticed.
-    is_log_dir_unconfirmed: bool = False
     # An archive that stands for a part of the disk. The server may have just that archive, which it does not read.
     archive: str | None = None
     # The folders with only logs or only snapshots that complete the disk, although they may be copies.

@@ -17,6 +17,9 @@ collect its values, which are then grouped by the first quorum.
 `setup`            other settings and files that do not allow a search
 `doubts`           data that does not allow a search, or a pass
 `abstraction`      the scope of the model ``restart``
+`placement`        whether a server reads the folders that were supplied for it
+`one_tree`         whether every snapshot leads to the same tree
+`one_history`      whether all supplied files are parts of one history
 `problem`          the disks, and the input of each search
 `search`           the start orders in its outcomes
 `fates`            what a plan must keep, and what the operator must choose

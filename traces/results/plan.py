@@ -66,7 +66,8 @@ class Operation:
     checksum: str | None = None
     """For ``set aside``: that of the server's copies, which must match before any folder is renamed. It begins the
     SHA-256 of a text that has, for each folder, the sorted lines of ``sha256sum`` and an empty line. For ``truncate``
-    of a file that a server reads, it begins the SHA-256 that the file must still have.
+    of a file that a server reads, it begins the SHA-256 that the file must still have. For ``back up``, it is that
+    of the server's own ``version-2``, if the recording does not show that the server reads the supplied folders.
     """
     max_epoch: int | None = None
     """With `checksum`: a higher ``currentEpoch`` shows that the server has run since, and prevents the renames."""
@@ -110,8 +111,6 @@ class Step:
     """For the ``verify`` of a choice: the folders that no server reads afterwards."""
     with_archived_disks: tuple[int, ...] = ()
     """For ``back up``: the servers whose ``version-2`` is an archive in the recording, and may be one there too."""
-    with_unconfirmed_log_dirs: tuple[int, ...] = ()
-    """For ``back up``: the servers whose logs may not be in the ``dataLogDir`` that their zoo.cfg names."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Step:
         return replace(

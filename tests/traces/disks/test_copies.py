@@ -7,7 +7,7 @@ import pytest
 
 from tests.traces.restart.ensembles import Server, format_config, write_ensemble
 from tests.traces.restart.test_layouts import arrange
-from tests.traces.restart.test_search import ALL, SOME, check, list_doubts
+from tests.traces.restart.test_search import ALL, SOME, check, lacks_only_layout, list_doubts
 from zabcheck import validate
 from zabcheck.traces.ingest.opening import open_recording
 
@@ -109,17 +109,17 @@ def test_a_myid_alone_is_an_empty_disk_if_collect_read_that_disk(marker, kind, t
 @pytest.mark.parametrize("archive", [None, "gztar", "zip"])
 @pytest.mark.parametrize("name", ["data", "txn"])
 @pytest.mark.parametrize(
-    ("target", "sids", "leaves_empty", "verdict"),
+    ("target", "sids", "leaves_empty", "is_disk"),
     [
-        ("volume", (1, 2, 3), False, "holds"),
-        ("volume", (1, 2, 3), True, "incomplete"),
-        ("volume", (1, 2), False, "incomplete"),
-        ("{}.bak", (1, 2, 3), False, "incomplete"),
-        ("backup/{}", (1, 2, 3), False, "incomplete"),
+        ("volume", (1, 2, 3), False, True),
+        ("volume", (1, 2, 3), True, False),
+        ("volume", (1, 2), False, False),
+        ("{}.bak", (1, 2, 3), False, False),
+        ("backup/{}", (1, 2, 3), False, False),
     ],
 )
 def test_a_renamed_folder_is_the_disk_unless_something_contradicts_that(
-    target, sids, leaves_empty, verdict, name, archive, tmp_path
+    target, sids, leaves_empty, is_disk, name, archive, tmp_path
 ):
     root = write_hosts(tmp_path / "r", Server(ALL, 1))
     for home in (root / f"zk{sid}" for sid in sids):
@@ -127,12 +127,8 @@ def test_a_renamed_folder_is_the_disk_unless_something_contradicts_that(
         if leaves_empty:
             (home / name).mkdir()
     result = check(shutil.make_archive(root, archive, root) if archive else root, transactions=0)
-    if (name, verdict) == ("txn", "holds"):
-        # A changed dataLogDir leaves the same files, so the folder is the disk only for the plan.
-        assert list_doubts(result) == [("unread folder", (sid,)) for sid in sids]
-        assert result.plan.procedure.steps[0].with_unconfirmed_log_dirs == sids
-        verdict = "incomplete"
-    assert result.verdict == verdict
+    # A changed path leaves the same files, so the folder is the disk only for the plan.
+    assert (result.verdict, lacks_only_layout(result)) == ("incomplete", is_disk)
 
 
 def test_logs_that_end_with_a_leader_do_not_outweigh_a_later_copy(recorded, tmp_path):

@@ -7,7 +7,7 @@ import pytest
 
 import zabcheck
 from tests.traces.replica_files import Leader, encode_multi
-from tests.traces.restart.test_search import check, list_doubts
+from tests.traces.restart.test_search import check, lacks_only_layout, list_doubts
 from tests.traces.rules.test_replicas import write_complete_disks
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
@@ -45,7 +45,7 @@ def test_the_later_of_probe_and_start_decides(year, release, recorded, tmp_path)
 def test_a_rollback_that_omits_half_of_each_multi_has_no_plan(release, paths, recorded):
     result = check(recorded / "before-rollback", release=release)
     assert {disk.faults.unapplied for disk in result.restart.disks} == {paths}
-    assert (result.verdict == "holds", bool(result.plan.procedure), result.plan.choices) == (
+    assert (lacks_only_layout(result), bool(result.plan.procedure), result.plan.choices) == (
         not paths,
         not paths,
         (),
@@ -74,7 +74,7 @@ def test_no_copy_repairs_an_older_release(name, servers, recorded):
 
 @pytest.mark.slow
 def test_the_newer_release_recovers_the_changes_from_the_logs(recorded):
-    assert check(recorded / "mixed", release="3.9.5").verdict == "holds"
+    assert lacks_only_layout(check(recorded / "mixed", release="3.9.5"))
     assert check(recorded / "rolled-back", release="3.9.5").plan.procedure.source == 1
 
 

@@ -201,7 +201,8 @@ def test_later_zxids_of_an_epoch_do_not_show_that_a_missing_znode_was_deleted(is
 
 @pytest.mark.slow
 def test_an_overwritten_write_needs_a_choice_only_if_the_logs_show_a_lost_disk(tmp_path):
-    assert check(write_reused_epoch(tmp_path, "set", is_reused=True)).verdict == "holds"
+    result = check(write_reused_epoch(tmp_path, "set", is_reused=True))
+    assert (result.verdict, result.plan.choices) == ("incomplete", ())
     for sid, log in emptied().items():
         (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
     choices = index_choices(tmp_path)
@@ -217,7 +218,8 @@ def test_a_missing_znode_is_taken_for_deleted_only_in_a_copy_and_without_signs_o
     assert index_choices(tmp_path)["1"].loss.given_up.other_paths == ("/gone",)
     (tmp_path / "s3/version-2").rename(tmp_path / "s3/version-2.bak")
     shutil.copytree(tmp_path / "s1/version-2", tmp_path / "s3/version-2")
-    assert check(tmp_path).verdict == "holds"
+    result = check(tmp_path)
+    assert (result.verdict, result.plan.choices) == ("incomplete", ())
     for sid, log in emptied().items():
         (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
     assert "3:version-2.bak" in index_choices(tmp_path)

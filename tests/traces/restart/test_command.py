@@ -135,13 +135,13 @@ def test_no_report_is_written_over_the_recording(ensembles, capsys):
 
 
 @pytest.mark.slow
-def test_a_pass_states_its_premises_although_the_plan_needs_none(tmp_path, capsys):
+def test_a_tail_that_some_orders_drop_has_steps_but_no_pass(tmp_path, capsys):
     """If server 2 was restored from a backup, it may have acknowledged the tail that some orders drop."""
     servers = [Server(zxids(1, 4), 1), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
     status, text = run(capsys, write_ensemble(tmp_path / "r", servers))
-    assert status == 0
+    assert status == 3
     assert "keeps every transaction that some server can load" in (text := " ".join(text.split()))
-    assert "Assumes: no disk was restored" in text
+    assert "! 1 and 2 2 drops 0x100000005" in text
 
 
 @pytest.mark.slow

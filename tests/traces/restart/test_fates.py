@@ -41,10 +41,14 @@ def list_epochs(procedure):
 
 
 @pytest.mark.slow
-def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
+def test_a_tail_in_flight_is_kept(tmp_path):
     result = check(write_ensemble(tmp_path, TAIL))
     ordered, together = result.plan.procedure, result.plan.alternative
-    assert (result.verdict, ordered.start_order, ordered.changes_files) == ("holds", ((1, 3), (2,)), False)
+    assert (result.verdict, ordered.start_order, ordered.changes_files) == (
+        "incomplete",
+        ((1, 3), (2,)),
+        False,
+    )
     assert (together.start_order, together.source, together.loss.ranges) == (((1, 2, 3),), 3, ())
 
 
@@ -52,7 +56,7 @@ def test_a_tail_in_flight_passes_and_is_kept(tmp_path):
 def test_no_what_if_option_gives_steps_that_drop_the_tail_unasked(tmp_path):
     folder = write_ensemble(tmp_path, TAIL)
     first, down, wiped = check(folder, first="1,2"), check(folder, down=3), check(folder, wipe=3)
-    assert (first.verdict, down.verdict, wiped.verdict) == ("holds", "holds", "incomplete")
+    assert {first.verdict, down.verdict, wiped.verdict} == {"incomplete"}
     assert (first.plan.procedure, first.plan.doubts[0].kind) == (None, "harmful order")
     assert (down.plan.procedure.source, summarize_choices(wiped.plan)) == (3, [(5, 0)])
 

@@ -104,7 +104,8 @@ def test_a_create_before_the_oldest_snapshot_must_be_in_the_tree(fate, has_diges
         ]
         for log in tmp_path.glob(f"*/version-2/log.{first[0]:x}"):
             log.unlink()
-    assert check(tmp_path).verdict == "holds"
+    kinds = [each.kind for each in check(tmp_path).restart.limitations]
+    assert kinds == (["omitted by an epoch"] if fate == "superseded" else [])
 
 
 @both
@@ -255,8 +256,8 @@ def test_a_former_log_dir_with_the_same_name_is_not_taken_for_the_disk(new_folde
         if new_folder:
             (home / new_folder).mkdir(parents=True)
     result = check(tmp_path)
-    expected = ("incomplete", {"unread folder"}) if new_folder else ("holds", set())
-    assert (result.verdict, {each.kind for each in result.plan.doubts}) == expected
+    expected = {"unread folder"} if new_folder else set()
+    assert (result.verdict, {each.kind for each in result.plan.doubts}) == ("incomplete", expected)
 
 
 def test_a_snapshot_with_an_acl_that_no_log_has_is_not_replaced_unasked(tmp_path):
@@ -292,8 +293,8 @@ def test_a_delete_that_only_a_fuzzy_snapshot_has_is_not_undone_unasked(lag, fuzz
     ("log_dir", "verdict"),
     [
         ("/logs", "holds"),
-        ("/new/logs", "holds"),
-        ("/data/logs", "holds"),
+        ("/new/logs", "incomplete"),
+        ("/data/logs", "incomplete"),
         ("/ssd", "incomplete"),
         ('"/logs"', "incomplete"),
         ("/logs/version-2", "incomplete"),
@@ -306,10 +307,7 @@ def test_no_plan_counts_on_logs_to_which_the_zoo_cfg_may_not_lead(log_dir, verdi
     assert result.verdict == verdict
     if result.plan.procedure:
         first_step = dict(list_plan_fields(result.plan))["Step 1"]
-        assert ("go on only if the logs are in" in first_step) != is_confirmed
-        assert (
-            any("in the dataLogDir that zoo.cfg names" in each for each in result.assumptions) != is_confirmed
-        )
+        assert ("not the supplied files" in first_step) != is_confirmed
 
 
 @pytest.mark.parametrize(("log_dir", "verdict"), [("logs", "holds"), ("new/logs", "incomplete")])
@@ -348,7 +346,7 @@ def test_logs_below_the_snapshots_are_part_of_the_disk_if_the_zoo_cfg_says_so(tm
     for home in tmp_path.glob("s?"):
         shutil.move(home / "logs/version-2", home / "data/version-2")
     result = check(tmp_path)
-    assert (result.verdict, result.restart.with_unconfirmed_log_dirs) == ("holds", ())
+    assert result.verdict == "holds"
 
 
 @pytest.mark.parametrize("name", ["data/version-2", "logs/version-2", "logs"])
@@ -420,7 +418,7 @@ def test_the_trees_show_a_write_that_the_others_lack_if_no_log_links_them(change
     kept, omitted = check(tmp_path / "kept"), check(tmp_path / "omitted")
     # The later delete has removed all evidence that the others had the create.
     is_confirmed = change[0] != "create"
-    assert (kept.verdict, omitted.verdict) == ("holds" if is_confirmed else "incomplete", "incomplete")
+    assert (kept.verdict, omitted.verdict) == ("incomplete", "incomplete")
     assert [each.loss.is_other_history for each in kept.plan.choices] == ([] if is_confirmed else [False] * 2)
     assert (omitted.plan.choices[0].source, omitted.plan.choices[0].loss.paths) == (1, change[1:2])
     for name in ("kept", "omitted"):

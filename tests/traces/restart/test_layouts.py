@@ -1,6 +1,7 @@
 """The layout of a recording does not change the plan. If it hides a file, the plan is withheld with the cause."""
 
 import shutil
+from copy import deepcopy
 from random import Random
 
 import pytest
@@ -14,9 +15,6 @@ pytestmark = pytest.mark.slow
 # Only the logs show that server 3 has more than server 1, whose snapshot is the newer one.
 SERVERS = [Server(SOME, 1, SOME[-1]), Server(), Server(ALL, 1)]
 CONFIG = format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n")
-CHECK_OF_LOG_DIR = (
-    "; on servers 1 and 3, go on only if the logs are in the version-2 of the dataLogDir in zoo.cfg"
-)
 # The server's folder, its dataDir and its dataLogDir.
 LAYOUTS = (
     ("s{}", "s{}", "s{}"),
@@ -30,6 +28,17 @@ LAYOUTS = (
 
 def request_plan(path):
     return serialize_plan(check(path, transactions=0).plan)
+
+
+def drop_checks(plan):
+    """Return a plan without the commands of its first step."""
+    plan = deepcopy(plan)
+    for procedure in (plan, plan["alternative"]):
+        first_step = procedure["steps"][0]
+        first_step["text"] = first_step["text"].partition("; go on only if")[0]
+        for operation in first_step["operations"]:
+            operation["checksum"] = None
+    return plan
 
 
 def arrange(source, root, layout):
@@ -69,10 +78,8 @@ def test_the_layout_does_not_change_the_plan(seed, source, tmp_path):
         has_check = seed % len(LAYOUTS) > 0
         for procedure in (plan, plan["alternative"]):
             first_step = procedure["steps"][0]
-            assert (CHECK_OF_LOG_DIR in first_step["text"]) == has_check
-            first_step["text"] = first_step["text"].replace(CHECK_OF_LOG_DIR, "")
-        if has_check:
-            plan["assumptions"].remove("the logs of servers 1 and 3 are in the dataLogDir that zoo.cfg names")
+            assert ("not the supplied files" in first_step["text"]) == has_check
+        plan, expected = map(drop_checks, (plan, expected))
         assert (plan, plan["alternative"]["steps"][1]["source"]) == (expected, 3)
 
 

@@ -30,7 +30,23 @@ def list_doubts(result):
     return [(doubt.kind, doubt.servers) for doubt in result.restart.limitations]
 
 
-# The options, the harmful orders and the recommended one.
+def lacks_only_layout(result):
+    """Return whether the result would be a pass if the folders were at the paths of zoo.cfg."""
+    kinds = [doubt.kind for doubt in result.restart.limitations]
+    return (result.verdict, kinds, result.restart.unaccepted_drops) == (
+        "incomplete",
+        ["unconfirmed folders"],
+        (),
+    )
+
+
+def lacks_only_commit_proof(result):
+    """Return whether only a drop of transactions that look uncommitted prevents a pass."""
+    restart = result.restart
+    return (result.verdict, restart.limitations) == ("incomplete", ()) and bool(restart.unaccepted_drops)
+
+
+# The options, the harmful orders and the recommended one. There is none if a quorum of the disks is lost.
 REAL = {
     "lagging": ({}, [], (2, 3)),
     "gap": ({}, [], (1, 2)),
@@ -39,10 +55,10 @@ REAL = {
     "full-disk": ({"repair": 3}, [], (2, 3)),
     "full-disk-restored": ({"repair": 3}, [(1, 2)], (1, 3)),
     "one-wiped": ({}, [(1, 2)], (1, 3)),
-    "two-wiped": ({}, [(1, 2)], (1, 3)),
+    "two-wiped": ({}, [(1, 2)], None),
     "outage-full-disk": ({"repair": 3}, [(1, 2)], (1, 3)),
-    "full-disk-two-wiped": ({"repair": 3}, [(1, 2)], (1, 3)),
-    "one-to-three": ({}, [(2, 3)], (1, 2)),
+    "full-disk-two-wiped": ({"repair": 3}, [(1, 2)], None),
+    "one-to-three": ({}, [(2, 3)], None),
     "five-one-wiped": ({}, [(1, 2, 3)], (2, 4, 5)),
     "gap-restored": ({}, [(1, 2)], (2, 3)),
 }
@@ -55,8 +71,10 @@ def test_real_ensemble(name, ensembles):
     scope, harmful, recommended = REAL[name]
     result = check(ensembles / name, **scope)
     assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
-    assert result.restart.recommended.first == recommended
-    assert "no disk was restored" not in result.assumptions
+    if recommended:
+        assert result.restart.recommended.first == recommended
+    else:
+        assert [doubt.kind for doubt in result.restart.limitations] == ["lost quorum"]
     assert [bug.name for bug in result.known_bugs] == ["ZOOKEEPER-2846"] * (name == "gap-restored")
 
 
@@ -118,7 +136,7 @@ HARM = {
 def test_harm(name, tmp_path):
     servers, harmful = HARM[name]
     result = check(write_ensemble(tmp_path, servers))
-    assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "holds", harmful)
+    assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "incomplete", harmful)
     assert not result.restart.orders[0].is_harmful
     if "never established" in name:
         assert [choice.source for choice in result.plan.choices] == [3, 1]
@@ -126,7 +144,7 @@ def test_harm(name, tmp_path):
         first = result.plan.procedure.start_order[0]
         assert (first, result.plan.changes_files) == ((1, 2, 3) if "discarded" in name else (1, 3), False)
     if not harmful:
-        assert "no disk was restored" in result.assumptions
+        assert lacks_only_commit_proof(result)
 
 
 @pytest.mark.slow
@@ -138,10 +156,10 @@ def test_a_later_epoch_of_wiped_servers_does_not_discard_commits(history, tmp_pa
 
 
 @pytest.mark.slow
-def test_a_history_that_no_log_links_to_the_others_is_assumed_and_backed_up(tmp_path):
+def test_a_history_that_no_log_links_to_the_others_does_not_pass(tmp_path):
     purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
     result = check(write_ensemble(tmp_path, [purged, purged, Server(ALL, 1)]))
-    assert result.verdict == "holds"
+    assert result.verdict == "incomplete"
     assert "the history of server 3 is that of the others, which no log shows" in result.assumptions
     assert result.plan.procedure.search.uncompared == (3,)
 
@@ -168,9 +186,8 @@ def without_sessions(monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("without_sessions")
-def test_a_pass_that_drops_transactions_names_its_assumption(ensembles):
-    result = check(ensembles / "restored")
-    assert (result.verdict, "no disk was restored" in result.assumptions) == ("holds", True)
+def test_a_drop_does_not_pass_even_without_a_proof_of_the_commit(ensembles):
+    assert lacks_only_commit_proof(check(ensembles / "restored"))
 
 
 @pytest.mark.slow
@@ -179,7 +196,7 @@ def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_pa
     folder = shutil.copytree(ensembles / "outage-one-wiped", tmp_path / "r")
     shutil.rmtree(folder / "s2/version-2", ignore_errors=True)
     shutil.copytree(ensembles / "backup-epoch-2/s2/version-2", folder / "s2/version-2")
-    assert check(folder).verdict == "holds"
+    assert lacks_only_commit_proof(check(folder))
     with (folder / "s2/zookeeper.log").open("a") as file:
         file.write(
             "2026-12-30 01:30:00,000 - INFO  [SyncThread:2:FileTxnLog@290] - Creating new log file: log.200000020\n"
@@ -213,16 +230,17 @@ def test_logs_in_another_folder_need_a_data_log_dir(tmp_path):
     (folder / "s3/version-2/log.100000001").rename(logs / "log.100000001")
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
     (folder / "s3/zoo.cfg").write_text(format_config((1, 2, 3), extra="dataLogDir=/mnt/txn\n"))
-    assert check(folder).verdict == "holds"
+    assert lacks_only_layout(check(folder))
     logs.parent.rename(folder / "s3/wal")
-    assert check(folder).verdict == "holds"
+    assert lacks_only_layout(check(folder))
     (folder / "s3/wal").rename(folder / "s3/txn.old")
     assert list_doubts(check(folder)) == [("unread folder", (3,))]
 
 
 @pytest.mark.slow
 def test_the_layouts_of_the_tarball_and_of_debian_pass(tmp_path):
-    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3)
+    config = format_config((1, 2, 3)).replace("/data", "/var/zookeeper")
+    folder = write_ensemble(tmp_path, [Server(ALL, 1)] * 3, config)
     for home in folder.iterdir():
         (home / "zoo_sample.cfg").write_text("dataDir=/tmp/zookeeper\nclientPort=2181\n")
         for place, names in (("etc/conf", ["zoo.cfg", "zoo_sample.cfg"]), ("var/zookeeper", ["version-2"])):

@@ -7,7 +7,7 @@ import pytest
 
 from tests.traces.outages import ServerLog, serving
 from tests.traces.restart.ensembles import Server, format_config, write_ensemble
-from tests.traces.restart.test_search import ALL, SOME, check, list_doubts, list_harmful
+from tests.traces.restart.test_search import ALL, SOME, check, lacks_only_layout, list_doubts, list_harmful
 from zabcheck import validate
 from zabcheck.cli.main import main
 
@@ -138,7 +138,7 @@ def test_the_list_of_a_server_without_a_zoo_cfg_is_a_named_assumption(folder, gi
     assert list_doubts(check(folder, quorum=given)) == [("other server list", (3,))]
     (folder / "zoo.cfg").unlink()
     result = check(folder, quorum=given)
-    assert list_started(result) == [1, 2, 3]
+    assert lacks_only_layout(result)
     assert list_assumed_lists(result) == ["the server.N lines of server 3 are those of the given zoo.cfg"]
 
 

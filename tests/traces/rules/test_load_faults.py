@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 from dataclasses import replace
 from pathlib import Path
 
@@ -10,6 +11,7 @@ import pytest
 
 from tests.traces import outages
 from tests.traces.replica_files import LATE_ACL, Leader, write_file
+from tests.traces.restart.test_search import lacks_only_commit_proof
 from zabcheck import check, validate
 from zabcheck.checker import UsageError
 from zabcheck.cli.main import main
@@ -68,6 +70,8 @@ def write_ensemble(folder, history, logs=None, releases=("3.9.5",) * 3):
         log.write_text(log.read_text().replace("3.8.0", release)) if logs else log.unlink()
     with (folder / "zoo.cfg").open("a") as config:
         config.write("dataDir=/data\n")
+    for sid in (1, 2, 3):  # as `collect` does
+        shutil.copy(folder / "zoo.cfg", folder / f"s{sid}")
     return folder
 
 
@@ -463,7 +467,7 @@ def test_recording_of_an_unlinked_child():
     result = check_restart(recording, release="3.9.5")
     assert result.verdict == "incomplete"
     assert [disk.faults.unlisted for disk in result.restart.disks] == [(), ("/c/n0/c1",), ()]
-    assert check_restart(recording, release="3.8.0").verdict == "holds"
+    assert lacks_only_commit_proof(check_restart(recording, release="3.8.0"))
 
 
 @pytest.mark.slow

@@ -12,6 +12,8 @@ each permitted start order, and demands the following:
 - A plan without a choice keeps every supplied transaction, and revives none that a later epoch has discarded.
 - No choice is asked if one sound disk has everything, the logs show that, and no later epoch omits any of it.
 - Each choice leaves nothing to a TRUNC, and all that it says about its loss is true of the resulting history.
+- `check restart` passes without `--keep` only if every plain start keeps all supplied transactions, and every
+  acknowledged write that any file has, and revives none.
 - `check restart` does not pass while a choice is open. With `--keep`, it passes only if every plain start keeps the
   chosen acknowledged writes.
 - After the steps of a choice, and without the folders that it gives up, no choice remains.

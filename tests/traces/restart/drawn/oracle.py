@@ -202,3 +202,13 @@ class Oracle:
             self.disks, [sid for sid, each in self.disks.items() if each.can_start]
         ):
             yield from report("pass although a plain start loses chosen writes", wanted - leader.history)
+
+    def check_plain_pass(self):
+        """Yield the faults of a pass without `--keep`. A write counts even if only an unloaded file has it."""
+        in_snapshots = unite(self.truth.histories[txn] for each in self.images for txn in each.trees)
+        wanted = self.supplied | (self.truth.acknowledged & (self.logged | in_snapshots))
+        for leader, _ in list_leaders(
+            self.disks, [sid for sid, each in self.disks.items() if each.can_start]
+        ):
+            yield from report("pass although a plain start drops writes", wanted - leader.history)
+            yield from report("pass although a plain start revives writes", self.discarded & leader.history)

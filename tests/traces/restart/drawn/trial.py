@@ -174,6 +174,9 @@ class Trial:
             found += [f"{fault} in {label}" for fault in faults]
         if plan["needs_choice"] and (holds or plan["steps"]):
             found.append("open choice: with a pass or with steps")
+        if holds:
+            self.answers.append(f"{name}: passes")
+            found += oracle.check_plain_pass()
         if doubts := ", ".join(sorted({doubt["kind"] for doubt in plan["doubts"]})):
             answer = f"withheld ({doubts}), with a fallback" if procedures else f"withheld ({doubts})"
             if "rejected plan" in doubts:
