@@ -304,4 +304,5 @@ def test_paths_are_quoted_redacted_and_never_guessed(tmp_path, capsys):
     (folder / "s1/zoo.cfg").unlink()
     (folder / "s2/zoo.cfg").unlink()
     assert list_doubts(check(folder, down=3).plan) == [("unknown folders", 1)]
-    assert list_doubts(check(folder).plan) == [("unknown folders", 1)]
+    plan = check(folder).plan
+    assert (plan.procedure.start_order, plan.alternative) == (((1, 3), (2,)), None)
