@@ -116,7 +116,7 @@ def test_default_faults_replace_the_leader(zabcheck: Callable[..., Any], tmp_pat
     outcome = zabcheck("run", "--recipe", "lock", "--seconds", 10, *options)
     result = json.loads(report.read_text())
     last_epoch = max(int(path.read_text()) for path in folder.glob("s*/data/version-2/currentEpoch"))
-    assert (outcome.status, result["verdict"]) == (0, "conforms")
+    assert (outcome.status, result["verdict"]) == (0, "conforms"), outcome.out
     assert classify_file(report) is FileKind.REPORT, "the next run could not replace the file"
     assert 1 <= result["failovers"] < last_epoch
     assert "P1s" in result["checked_guarantees"]
