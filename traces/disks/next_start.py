@@ -303,7 +303,7 @@ def _list_dispensable_files(recovery: Recovery, directory: DataDirectory) -> lis
         return [] if recovery.faults.unapplied else [recovery.file]
     logs = directory.logs
     index = [log.name for log in logs].index(recovery.file)
-    later = [log for log in logs[index:] if not (log.damage and log.damage.fault in ("empty", "blank"))]
+    later = [log for log in logs[index:] if not log.is_empty_or_blank]
     if not later:
         return [recovery.file]
     loaded = next((each.event.zxid for each in directory.snapshots if each.name == recovery.snapshot), 0)

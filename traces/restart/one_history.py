@@ -29,7 +29,6 @@ if TYPE_CHECKING:
 
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.history.data_directory import LogSummary
 
 
 def find_failed_condition(
@@ -63,12 +62,8 @@ def _check_readable_quorum(found: Mapping[int, Disk], quorums: QuorumVerifier) -
 
 
 def _is_readable(disk: Disk) -> bool:
-    is_damaged = any(log.damage and _may_have_records(log) for log in disk.directory.logs)
+    is_damaged = any(log.damage and not log.is_empty_or_blank for log in disk.directory.logs)
     return bool(disk.runs) and not is_damaged
-
-
-def _may_have_records(log: LogSummary) -> bool:
-    return not (log.damage and log.damage.fault in ("empty", "blank"))
 
 
 def _check_records(folders: Sequence[Disk], chain: Chain) -> Iterator[Doubt]:
@@ -87,7 +82,7 @@ def _check_records(folders: Sequence[Disk], chain: Chain) -> Iterator[Doubt]:
 
 def _find_last_shown(folder: Disk) -> int:
     """Return the last transaction that a folder shows, also by the names of unreadable files."""
-    logs = (log.zxid - 1 for log in folder.directory.logs if _may_have_records(log))
+    logs = (log.zxid - 1 for log in folder.directory.logs if not log.is_empty_or_blank)
     snapshots = (max(each.event.zxid, each.event.digest_zxid or 0) for each in folder.directory.snapshots)
     return max(folder.shown_zxid, *logs, *snapshots, 0)
 
