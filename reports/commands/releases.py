@@ -216,9 +216,8 @@ def print_bug(console: Console, bug: JsonObject) -> None:
 
 class _ReleaseRow(NamedTuple):
     name: str
-    counts: tuple[
-        int, int, int, int
-    ]  # bugs, data bugs, and the data bugs that the last upgrade fixes and adds
+    # Bugs, data bugs, and the data bugs that the last upgrade fixes and adds.
+    counts: tuple[int, int, int, int]
     targets: str
     worst_added: str
     group: tuple[str, ...]  # equal for the releases that share a row of the table
