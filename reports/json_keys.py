@@ -279,20 +279,16 @@ PLAN_STEP: Keys = (
     *("kind", "servers", "source", "znode_count", "min_znode_count"),
     JsonKey("given_up_folders", ("server", "path", "is_copy")),
 )
-PLAN_WRITES: Keys = ("count", "is_count_exact", "first_time", "last_time", "paths", "other_paths")
-PLAN_CHOICE: Keys = (
-    "name",
-    "source",
-    "folder",
-    "snapshot_source",
-    "znode_count",
-    "served_last",
-    "ignored_copies",
-)
-PLAN_LOSS: Keys = (
-    *(JsonKey("ranges", ZXID_RANGE), "paths", "path_count", "is_other_history", "torn"),
-    *(JsonKey("after", is_text=True), JsonKey("revived", ZXID_RANGE), "extra_paths"),
-    *(JsonKey("given_up", PLAN_WRITES), JsonKey("brought_back", PLAN_WRITES)),
+PLAN_LOSS: Keys = ("torn",)
+
+# traces/results/folders.py
+
+PLAN_CHOICE: Keys = ("name", "source", "folder", "znode_count")
+PLAN_PATHS: Keys = ("count", "paths")
+PLAN_INVENTORY: Keys = (
+    *("names", "current_epoch", JsonKey("last_zxid", is_text=True), "time", "znode_count", "defect"),
+    "compared_with",
+    *(JsonKey(name, PLAN_PATHS) for name in ("extra", "missing", "changed")),
 )
 
 # model/zookeeper/catalog/bugs.py

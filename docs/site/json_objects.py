@@ -23,6 +23,7 @@ from zabcheck.traces.results import (
     advice,
     disruption,
     finding,
+    folders,
     guarantees,
     incident,
     linearization,
@@ -96,14 +97,14 @@ _VALIDATION: Keys = (
     *("leader_changes", "earlier_archive", "findings", "followed", "shown", "anomalies", "seconds"),
 )
 _PLAN: Keys = (
+    "unverified",
+    "inventory",
     "choices",
     "needs_choice",
     "kept",
     "doubts",
     "alternative",
     "ignored_copies",
-    "has_earlier_loss",
-    "unloaded_records",
 )
 _OPERATION: Keys = (
     *("client", "function", "key", "expected", "written", "at"),
@@ -169,10 +170,13 @@ SECTIONS = {
         ),
         Table(
             "`choices`",
-            plan.Procedure,
-            (*keys.PLAN_CHOICE, "steps", "loss"),
+            folders.Choice,
+            keys.PLAN_CHOICE,
             "The restart guide explains how to [choose what to keep](../guides/restart.md#choose-what-to-keep).",
         ),
+        Table("`inventory`", folders.InventoryRow, keys.PLAN_INVENTORY),
+        Table("Kinds of defect", folders.Defect),
+        Table("`extra`, `missing`, `changed`", folders.Paths, keys.PLAN_PATHS),
         Table(
             "`steps` of a plan",
             plan.Step,
@@ -190,9 +194,8 @@ SECTIONS = {
         ),
         Table("`given_up_folders`", plan.GivenUpFolder, _find_nested(keys.PLAN_STEP, "given_up_folders")),
         Table("`loss` of a plan", plan.Loss, keys.PLAN_LOSS, added=(("text", "The loss in words."),)),
-        Table("`given_up`, `brought_back`", plan.ClientWrites, keys.PLAN_WRITES),
-        Table("`ranges`, `revived`, `dropped`", restart.ZxidRange, keys.ZXID_RANGE),
-        Table("`doubts`, `limitations`", restart.Doubt, keys.DOUBT),
+        Table("`dropped`", restart.ZxidRange, keys.ZXID_RANGE),
+        Table("`doubts`, `unverified`, `limitations`", restart.Doubt, keys.DOUBT),
         Table(
             "Kinds of doubt",
             restart.DoubtKind,

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports import json_keys
 from zabcheck.reports.json_keys import serialize
-from zabcheck.reports.text.choices import describe_loss
-from zabcheck.reports.text.plan import list_plan_assumptions
+from zabcheck.reports.text.plan import describe_loss, list_plan_assumptions
 from zabcheck.reports.text.plan_commands import list_commands
 from zabcheck.reports.text.plan_steps import describe_steps
 
@@ -23,13 +22,11 @@ def serialize_plan(plan: RecoveryPlan | None) -> dict[str, Any] | None:
         **(_serialize_procedure(plan.procedure) if plan.procedure else {"steps": [], "loss": None}),
         "alternative": plan.alternative and _serialize_procedure(plan.alternative),
         "ignored_copies": list(plan.ignored_copies),
-        "has_earlier_loss": plan.has_earlier_loss,
-        "unloaded_records": list(plan.unloaded_records),
         "needs_choice": plan.needs_choice,
         "kept": plan.kept,
-        "choices": [
-            serialize(each, json_keys.PLAN_CHOICE) | _serialize_procedure(each) for each in plan.choices
-        ],
+        "unverified": plan.unverified and serialize(plan.unverified, json_keys.DOUBT),
+        "inventory": [serialize(row, json_keys.PLAN_INVENTORY) for row in plan.inventory],
+        "choices": [serialize(each, json_keys.PLAN_CHOICE) for each in plan.choices],
         "doubts": [serialize(doubt, json_keys.DOUBT) for doubt in plan.doubts],
         "assumptions": list_plan_assumptions(plan),
     }

@@ -32,14 +32,14 @@ def print_plan(
     *,
     is_verbose: bool = False,
 ) -> None:
-    """Print a plan. Unless it is verbose, it has the steps of one procedure, and none while a choice is open."""
+    """Print a plan. Unless it is verbose, it has the steps of one procedure."""
     for label, text in (*list_decision_fields(plan), *remedies, *list_host_fields(plan)):
         if len(label) <= LABEL_WIDTH:
             print_fields(console, [Field(label, text)], LABEL_WIDTH)
         else:  # the name of a copy
             print_wrapped(console, Text(f"{label}:", style="dim"))
             print_wrapped(console, Text(text), indent=TEXT_COLUMN)
-    advised = (plan.alternative,) if plan.alternative and plan.has_pods else plan.advised_procedures[:1]
+    advised = (plan.alternative,) if plan.alternative and plan.has_pods else plan.procedures[:1]
     for procedure in plan.procedures if is_verbose else advised:
         introduction = introduce_procedure(plan, procedure, is_alone=not is_verbose)
         print_fields(console, [Field(*introduction)], LABEL_WIDTH)

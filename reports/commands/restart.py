@@ -59,6 +59,8 @@ def summarize_restart(
     """Return the report. Unless it is verbose, orders with equal results share a row until it fits the terminal."""
     restart, order_count = result.restart, len(result.restart.orders)
     doubts = {doubt.kind for doubt in restart.limitations}
+    # Zxids do not show what a disk lacks unless the files are one history. The inventory then replaces that table.
+    are_disks_known = doubts.isdisjoint(_UNKNOWN_DISKS) and not (result.plan and result.plan.unverified)
     statistics = (
         f"{format_count(result.distinct_states, 'distinct state')}, {format_duration(result.seconds)}"
     )
@@ -67,7 +69,7 @@ def summarize_restart(
         def print_body(console: Console) -> None:
             if result.plan:
                 print_plan(console, result.plan, is_verbose=is_verbose)
-            if has_disks := "disks" not in omitted and doubts.isdisjoint(_UNKNOWN_DISKS):
+            if has_disks := are_disks_known and "disks" not in omitted:
                 _print_disks(result, console)
             if has_orders := restart.orders and "orders" not in omitted:
                 rows = _fold_orders(restart, order_row_count)
@@ -104,7 +106,7 @@ def _describe_headline(result: RestartCheck) -> str:
     if result.plan and result.plan.kept and not restart.is_one_order:
         subject += " without the plan's steps"
     if result.verdict == "incomplete":
-        is_repeated = result.plan and result.plan.doubts and result.plan.doubts == restart.limitations
+        is_repeated = result.plan and result.plan.reasons and {*result.plan.reasons} == {*restart.limitations}
         return f"{subject}: {'no start is confirmed' if is_repeated else result.reason}"
     harmful, count = sum(order.is_harmful for order in restart.orders), len(restart.orders)
     if restart.is_one_order:
@@ -135,7 +137,7 @@ def _list_caveats(result: RestartCheck) -> Iterator[Field]:
     own = list_plan_assumptions(plan) if plan else []
     if result.verdict == "holds":  # its premises stay on the screen, even if the plan needs fewer
         own = [*dict.fromkeys([*list_disk_assumptions(restart, result.scope["release"]), *own])]
-    is_undecided = result.verdict == "violated" and not (plan and plan.doubts)
+    is_undecided = result.verdict == "violated" and not (plan and plan.reasons)
     fields = {
         "Undecided": describe_doubts(restart.limitations, restart.disks) if is_undecided else "",
         "Warning": "; ".join(result.warnings),
@@ -150,7 +152,7 @@ def _list_caveats(result: RestartCheck) -> Iterator[Field]:
 
 
 def _print_disks(result: RestartCheck, console: Console) -> None:
-    restart, is_all_seen = result.restart, not (result.plan and result.plan.doubts)
+    restart, is_all_seen = result.restart, not (result.plan and result.plan.reasons)
     is_comparable = all(doubt.kind is not DoubtKind.DIFFERENT_DATA for doubt in restart.limitations)
     servers_by_row: dict[Row, list[int]] = defaultdict(list)
     for disk in restart.disks:
@@ -187,7 +189,8 @@ def _fold_orders(restart: RestartResult, row_count: int) -> list[Row]:
 
 
 def _format_order(order: StartOrder, others: int, restart: RestartResult) -> Row:
-    mark = "✗" if order.is_harmful else "?" if restart.limitations else "!" if order.dropped else "✓"
+    has_drops = order.dropped and not restart.accepts_drops
+    mark = "✗" if order.is_harmful else "?" if restart.limitations else "!" if has_drops else "✓"
     more = f" (+{others} more)" if others else ""
     return (
         f"{mark} {join_with_and(order.first)}{more}",

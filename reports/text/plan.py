@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.text.advice import format_servers
-from zabcheck.reports.text.choices import describe_loss, describe_source, list_choice_fields
+from zabcheck.reports.text.inventory import describe_choice, list_inventory_fields
 from zabcheck.reports.text.plan_steps import describe_steps
 from zabcheck.reports.text.restart import describe_doubts, describe_remedies, list_disk_assumptions
 from zabcheck.reports.text.sanitize import quote_spaces
@@ -13,27 +12,36 @@ from zabcheck.reports.text.sanitize import quote_spaces
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from zabcheck.traces.results.plan import Procedure, RecoveryPlan
+    from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
+
+
+_CHOOSE = (
+    "choose the folder whose tree every server gets, and pass its name to `zabcheck check restart` with "
+    "`--keep NAME`; the writes that it lacks are given up, and may have been acknowledged"
+)
 
 
 def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
-    """Yield the lines that precede the steps: the doubts and what to find, and the choices."""
-    if plan.doubts:
-        remedies = describe_remedies(plan.doubts, plan.restart.disks, plan.log_dirs)
-        yield "Undecided", describe_doubts(plan.doubts, plan.restart.disks)
-        yield "Action", f"{remedies}; start no server yet".removeprefix("; ")
-    yield from list_choice_fields(plan)
-    if plan.has_earlier_loss:
-        effect = "a choice may not restore them" if plan.choices else "no step restores them"
-        yield "Not used", f"commits were lost earlier, and {effect}; `zabcheck validate` names their copies"
-    elif plan.unloaded_records:
-        yield (
-            "Not used",
-            (
-                f"records in the logs of {format_servers(plan.unloaded_records)} that no server loads and no step "
-                "restores; they may be acknowledged writes if disks were lost or restored, so keep the backup"
-            ),
-        )
+    """Yield the lines that precede the steps: the doubts, what to find or choose, and the inventory."""
+    if reasons := plan.reasons:
+        remedies = describe_remedies(reasons, plan.restart.disks, plan.log_dirs)
+        yield "Undecided", describe_doubts(reasons, plan.restart.disks)
+        if remedies:
+            yield "Action", f"{remedies}; start no server yet"
+        else:
+            yield "Action", f"start no server yet: {_CHOOSE}" if plan.needs_choice else "start no server yet"
+        if remedies and plan.needs_choice:
+            yield "Otherwise", _CHOOSE
+    yield from list_inventory_fields(plan)
+
+
+def describe_loss(loss: Loss) -> str:
+    """Return all that a procedure may give up, as the object of "lose", or ``""``."""
+    if loss.is_choice:
+        return "every write that the kept folder lacks"
+    return (
+        "the torn record, which no disk has intact, and which may have been acknowledged" if loss.torn else ""
+    )
 
 
 def introduce_procedure(
@@ -46,12 +54,10 @@ def introduce_procedure(
     loss = describe_loss(procedure.loss)
     if procedure is plan.alternative and not is_alone:
         return "Or", "if the servers can only start together, as pods do"
-    if plan.doubts:
-        kept = f"; it keeps {describe_source(procedure)}" if plan.choices[1:] else ""
-        return "Fallback", f"only if the logs are gone for good, because it may lose {loss}{kept}"
-    if plan.choices:
-        return "Plan", f"to keep {describe_source(procedure)}; restart the clients afterwards"
-    text = f"may lose {loss}" if loss else "keeps every transaction that some server can load"
+    for choice in plan.choices:
+        if choice.name == plan.kept:
+            return "Plan", f"to keep {describe_choice(choice)}, and no other; restart the clients afterwards"
+    text = f"may lose {loss}" if loss else "keeps every transaction in the supplied files"
     if procedure is plan.alternative:
         text += ", even if the pods start together (`--verbose` has a plan with a start order)"
     elif plan.alternative and is_alone:
@@ -78,7 +84,7 @@ def list_host_fields(plan: RecoveryPlan) -> list[tuple[str, str]]:
     has_unique_pods = plan.has_pods and len({*pods.values()}) == len(pods)
     label, names = ("Pods", pods) if has_unique_pods else ("Hosts", hosts)
     text = ", ".join(f"{sid} is {quote_spaces(name)}" for sid, name in names.items())
-    return [(label, f"server {text}")] if text and plan.advised_procedures else []
+    return [(label, f"server {text}")] if text and plan.procedures else []
 
 
 def list_plan_fields(
@@ -86,7 +92,7 @@ def list_plan_fields(
 ) -> Iterator[tuple[str, str]]:
     """Yield the plan as labelled lines, for the reports that have no other layout."""
     yield from (*list_decision_fields(plan), *remedies, *list_host_fields(plan))
-    for procedure in plan.advised_procedures:
+    for procedure in plan.procedures:
         yield introduce_procedure(plan, procedure)
         yield from ((f"Step {n}", str(text)) for n, text in enumerate(describe_steps(procedure.steps), 1))
     if assumptions := list_plan_assumptions(plan):
@@ -98,4 +104,6 @@ def describe_plan(plan: RecoveryPlan, remedies: Sequence[tuple[str, str]] = ()) 
     texts = [text for _, text in remedies]
     if plan.procedure:
         return "; ".join([*texts, *map(str, describe_steps(plan.procedure.steps))])
-    return "; ".join([dict(list_decision_fields(plan))["Action"], *texts])
+    fields = dict(list_decision_fields(plan))
+    choice = [f"otherwise {_CHOOSE}"] if "Otherwise" in fields else []
+    return "; ".join([fields["Action"], *choice, *texts])

@@ -55,7 +55,7 @@ def list_remedy_fields(advice: Advice) -> list[tuple[str, str]]:
     groups: dict[str, list[Advice]] = defaultdict(list)
     for each in filter(None, (advice.remedy, *advice.further_remedies)):
         groups[format_advice(each, template=PREPARATIONS.get(each.kind, ""), subject="it")].append(each)
-    has_steps = bool(advice.plan and advice.plan.advised_procedures)
+    has_steps = bool(advice.plan and advice.plan.procedures)
     return [_describe_group(group, has_steps=has_steps) for group in groups.values()]
 
 

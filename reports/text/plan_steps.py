@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.reports.text.advice import format_servers
-from zabcheck.reports.text.choices import describe_settlement
+from zabcheck.reports.text.inventory import describe_settlement
 from zabcheck.reports.text.load_faults import format_paths
 from zabcheck.reports.text.plan_commands import (
     join_lines,
@@ -121,8 +121,7 @@ def _group_by_lines(parts: Iterable[tuple[int, Lines]]) -> list[tuple[str, Lines
 def _summarize_change(step: Step, servers: str) -> str:
     operations = step.operations
     if step.kind is StepKind.TRUNCATE:
-        is_copy = any(each.is_partial for each in operations)
-        return f"on {servers}, cut off the {'repeated or damaged records' if is_copy else 'torn last record'}"
+        return f"on {servers}, cut off the torn last record"
     if step.kind is StepKind.MOVE_FILES:
         parts = {
             "move the faulty files out of version-2": any(each.files for each in operations),

@@ -67,7 +67,6 @@ FILE_DOUBTS = (
     DoubtKind.DUPLICATE_ID,
     DoubtKind.UNREAD_FOLDER,
     DoubtKind.MISPLACED_FILES,
-    DoubtKind.LATER_COPY,
     DoubtKind.UNREAD_DATA,
     DoubtKind.DUPLICATE_LOG,
     DoubtKind.UNFINISHED,
@@ -256,7 +255,9 @@ def add_advice(
     elif plan and known.repair and lacks_only_config(plan):
         repairs = {known.repair.server or 0: known.repair}
     recoveries = tuple(replace(each, advice=repairs.get(each.server)) for each in outcome.recoveries)
-    holds_back_servers = advice is not None and advice.kind in HOLDS and not known.is_serving
+    # An open choice alone says nothing against the recorded run.
+    is_hold = advice is not None and advice.kind in HOLDS and advice.kind is not AdviceKind.CHOOSE_DATA
+    holds_back_servers = is_hold and not known.is_serving
     # An outage is safe, unless the search for a plan has found signs of harm that no rule reports.
     is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
     if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
@@ -382,7 +383,7 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     advice = replace(
         advice,
         needs_backup=True,
-        is_confirmed=not (plan.choices or procedure.loss.torn or plan.has_earlier_loss),
+        is_confirmed=not (plan.kept or procedure.loss.torn),
     )
     if plan.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)

@@ -2,19 +2,21 @@
 
 If no quorum serves and the data directories are supplied, a start is advised only as part of a plan. Without them, the
 advice assumes that no disk was lost or restored, or is only a backup if the logs contradict that. The status is at best
-inconclusive while the operator must choose, or while no server may start.
+inconclusive if the disks show signs of a loss, or if a start can lose a commit. That they are not verified to be one
+history does not change it, because an ordinary failover leaves such files.
 """
 
 from __future__ import annotations
 
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.plan import RecoveryPlan, StepKind
 from zabcheck.traces.results.replicas import SkipReason
-from zabcheck.traces.results.restart import Doubt, DoubtKind, RestartResult
-from zabcheck.traces.results.status import ProblemKind, Status
+from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind, RestartResult
+from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -24,6 +26,14 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.plan import Procedure
     from zabcheck.traces.results.recovery import Recovery
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
+
+
+class Need(Enum):
+    """When a validation needs a plan."""
+
+    ALWAYS = auto()
+    UNLESS_SAFE = auto()  # the servers have stopped, and nothing is wrong with the recorded run
+    IF_LOSSY = auto()  # only their logs say that they serve, as they also do after a power loss
 
 
 def find_unfit_servers(
@@ -70,23 +80,30 @@ def has_other_folders(recording: OpenRecording) -> bool:
     return has_copies or bool(recording.unfinished_files)
 
 
-def shows_loss(outcome: Outcome) -> bool:
-    """Return whether a commit was or may be lost. A transaction that a start drops may be its last copy."""
-    has_doubtful_tail = any(each.kind is ProblemKind.TAIL_AFTER_EMPTY_START for each in outcome.problems)
-    return outcome.has_lost or bool(outcome.probably_lost) or has_doubtful_tail
-
-
-def build_plan(outcome: Outcome, recording: OpenRecording) -> RecoveryPlan:
+def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> RecoveryPlan:
+    """Return the plan, or only the start orders if these show that none is needed. Verifying the disks is slow."""
     if outcome.status is Status.DIVERGED and not (recording.ensemble or recording.is_standalone):
         # There can be neither a plan nor a search, so the disks are not read again.
         doubts = (Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters),)
         return RecoveryPlan(RestartResult(), recording.members.release, doubts=doubts)
     from zabcheck.traces.restart import planner, problem, search  # noqa: PLC0415 - slow to import
 
-    ensemble = problem.StoppedEnsemble(recording, search.WhatIf(), trees=outcome.replicas)
-    return planner.plan_recovery(
-        ensemble, search.search_problem, lambda: shows_loss(outcome), recording.kept_choice
-    )
+    ensemble = problem.StoppedEnsemble(recording, search.WhatIf())
+    search_once = search.cache_searches(search.search_problem)
+    restart = search_once(ensemble.build_problem(ensemble.repaired))
+    is_needed = {
+        Need.ALWAYS: True,
+        Need.UNLESS_SAFE: not _is_every_start_safe(restart) or ensemble.objection is not None,
+        Need.IF_LOSSY: restart.may_lose_commits,
+    }[need]
+    if not is_needed:
+        return RecoveryPlan(restart, recording.members.release)
+    return planner.plan_recovery(ensemble, search_once, recording.kept_choice).plan
+
+
+def _is_every_start_safe(restart: RestartResult) -> bool:
+    are_intact = all(disk.kind is DiskKind.INTACT for disk in restart.disks)
+    return are_intact and not (restart.limitations or restart.is_harmful or restart.unaccepted_drops)
 
 
 def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> RecoveryPlan:
@@ -118,7 +135,7 @@ def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -
             needs_backup=True,
             further_repairs=tuple(item for item in files.items() if item[0] != each.server),
             start_order=order,
-            is_confirmed=not procedure.loss.ranges,
+            is_confirmed=not procedure.loss.is_choice,
             is_preventive=bool(each.faults),
         )
         for each in recoveries

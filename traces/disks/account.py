@@ -8,10 +8,10 @@ from bisect import bisect_left
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
-from itertools import dropwhile, pairwise
+from itertools import dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, EPOCH_FILES
+from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH
 from zabcheck.formats.disk.transaction_log import find_last_intact_zxid, read_without_torn_record
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
@@ -30,7 +30,7 @@ from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs
 from zabcheck.traces.readers.disks.record_runs import RecordRun
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
-from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
+from zabcheck.traces.results.recovery import Recovery, StartFailure
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 from zabcheck.traces.track import Track
 
@@ -60,6 +60,7 @@ class DigestChecks(NamedTuple):
     mismatch: DigestMismatch | None = None
     verified_epoch_starts: frozenset[int] = frozenset()
     digest: int | None = None
+    matches_last_record: bool = False
 
 
 @dataclass(frozen=True, eq=False)
@@ -84,9 +85,6 @@ class Disk:
     repair: tuple[str, ...] = ()
     cut: tuple[str, int] | None = None  # the log that a repair has truncated, and its new size
     repaired: Disk | None = None  # after the repair that keeps all intact records, if there is one
-    is_combined: bool = False  # whether its files were selected from those of other disks
-    # Like `cut`, for the logs of a combined disk that must end where the next one begins.
-    cuts: Sequence[tuple[str, int]] = ()
     is_torn: bool = False  # whether the last log ends within a record
     recovery: Recovery = Recovery(0)  # noqa: RUF009 - it is frozen
     directory: DataDirectory = field(default_factory=DataDirectory)
@@ -155,25 +153,13 @@ class Disk:
     def snapshot(self) -> Source | None:
         return next((file for file in self.files if file.basename == self.snapshot_name), None)
 
-    @property
-    def epoch_files(self) -> list[Source]:
-        return [file for file in self.files if file.basename in EPOCH_FILES]
-
     def has_record(self, zxid: int) -> bool:
         return any(run.first <= zxid <= run.last for run in self.runs)
 
-    def has_records_from(self, zxid: int) -> bool:
-        """Return whether the logs have a transaction and all later ones, and not only a SNAP of some."""
-        ends = (zxid, self.covered_zxid, *(link.before for link in self.links))
-        later = [run for run in self.runs if run.last >= zxid]
-        skips_records = any(
-            run.first > earlier.last + 1 and get_counter(run.first) > 1 for earlier, run in pairwise(later)
-        )
-        return not skips_records and all(self.has_record(end) for end in ends if end >= zxid)
-
-    def add_damage(self, lost: LoadFaults) -> Disk:
-        recovery = replace(self.recovery, damage=self.recovery.damage | lost)
-        return replace(self, recovery=recovery, repaired=self.repaired and self.repaired.add_damage(lost))
+    @property
+    def tree_input(self) -> TreeInput:
+        """The newest valid snapshot, and the readable records after it."""
+        return TreeInput(self.snapshot, clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid))
 
     def build_tree(self, acl_table: AclTable | None = None) -> Mapping[str, bytes]:
         """Return the packed znodes after an ideal replay of the readable records on the newest valid snapshot."""
@@ -183,18 +169,12 @@ class Disk:
         return {path: unpack_node(node).stat for path, node in self.build_tree().items()}
 
     @cached_property
-    def last_writes(self) -> Mapping[int, int]:
-        """By epoch, the last transaction that the Stats of the tree show."""
-        with suppress(UnreadableError):
-            return {get_epoch(zxid): zxid for zxid in list_written_zxids(self.build_tree())}
-        return {}
-
-    @cached_property
     def digests(self) -> DigestChecks:
         """The comparison of the tree of `build_tree` with ZooKeeper's digests."""
         with suppress(UnreadableError):
             tree = self._rebuild(None)
-            return DigestChecks(tree.mismatch, frozenset(tree.verified_epoch_starts), tree.tree.digest)
+            starts = frozenset(tree.verified_epoch_starts)
+            return DigestChecks(tree.mismatch, starts, tree.tree.digest, tree.excess == 0)
         return DigestChecks()
 
     @property
@@ -206,8 +186,7 @@ class Disk:
         return all(run.last < self.covered_zxid for run in self.runs) and bool(self.covered_zxid)
 
     def _rebuild(self, acl_table: AclTable | None) -> RebuiltTree:
-        segments = clip_runs(self.runs, self.snapshot_zxid + 1, self.last_zxid)
-        return build_trees(TreeInput(self.snapshot, segments), acl_table=acl_table)[0]
+        return build_trees(self.tree_input, acl_table=acl_table)[0]
 
     def measure_longest_record(self) -> int:
         """Return the length in bytes of the longest record, which is the second half of its fingerprint."""
@@ -339,18 +318,6 @@ class DiskReader:
             directory=directory,
             tail=tail,
         )
-
-    def find_last_skipped_write(self, disk: Disk) -> int:
-        """Return the last transaction in the valid snapshots that a server skips, whatever their names suggest."""
-        # Without a digest, a snapshot must be read. A date in its name reads as a zxid of epoch 0.
-        skipped = (
-            each
-            for each in disk.directory.snapshots
-            if each.event.valid
-            and each.name != disk.snapshot_name
-            and (each.event.digest_zxid is not None or get_epoch(each.event.zxid) == 0 < disk.current_epoch)
-        )
-        return max((self._find_snapshot_end(disk.files, each) for each in skipped), default=0)
 
     def _find_unlogged_write(self, files: Sequence[Source], snapshot: SnapshotSummary) -> int:
         """Return the last write in a snapshot from the start of an epoch, if no supplied file reaches it; else 0.

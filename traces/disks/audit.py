@@ -48,7 +48,8 @@ def audit_disks(
         return Audit()
     with suppress(UnreadableError):  # the rules report damage
         found = DiskReader(recording, histories).read_all()
-        disks = mark_gaps(found, replicas)
+        marked = mark_gaps([*found.values()])
+        disks = {sid: marked[disk] for sid, disk in found.items()}
         gaps = [
             disk.recovery for sid, disk in disks.items() if disk.reason != found[sid].reason and disk.snapshot
         ]

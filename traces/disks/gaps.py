@@ -29,11 +29,10 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from zabcheck.formats.transactions import TxnBody
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.results.replicas import ReplicaComparison
 
 # The records of an epoch in which versions are compared. They are decoded in Python.
 MAX_COMPARED_RECORDS = 10_000
@@ -41,30 +40,29 @@ MAX_COMPARED_RECORDS = 10_000
 MAX_ENDS = 12
 
 
-def mark_gaps(disks: Mapping[int, Disk], replicas: ReplicaComparison) -> dict[int, Disk]:
-    """Return the disks without refuted links, and with `mark_gap` unless a digest confirms their trees."""
-    disks = {sid: drop_refuted_links(disk) for sid, disk in disks.items()}
-    verified = () if replicas.is_diverged else replicas.verified_snapshots
-    marked = {sid: mark_gap(disk, disks.values()) for sid, disk in disks.items()}
-    # The comparison fills a gap from other disks, so its digests confirm a disk only if its own replay fits them too.
-    return {
-        sid: disk if marked[sid] is disk or (sid in verified and not disk.mismatch) else marked[sid]
-        for sid, disk in disks.items()
-    }
+def mark_gaps(disks: Sequence[Disk]) -> dict[Disk, Disk]:
+    """Return each disk without refuted links, and with `_mark_gap` unless the digests confirm its tree."""
+    linked = {disk: _drop_refuted_links(disk) for disk in disks}
+    marked = {}
+    for found, disk in linked.items():
+        with_gap = _mark_gap(disk, linked.values())
+        is_confirmed = with_gap is disk or (disk.digests.matches_last_record and not disk.mismatch)
+        marked[found] = disk if is_confirmed else with_gap
+    return marked
 
 
-def drop_refuted_links(disk: Disk) -> Disk:
+def _drop_refuted_links(disk: Disk) -> Disk:
     with suppress(UnreadableError):
         if refuted := list_refuted_links(disk.links, disk.covered_zxid, disk.build_tree):
             links = [link for link in disk.links if link not in refuted]
-            return replace(disk, links=links, repaired=disk.repaired and drop_refuted_links(disk.repaired))
+            return replace(disk, links=links, repaired=disk.repaired and _drop_refuted_links(disk.repaired))
     return disk
 
 
-def mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
+def _mark_gap(disk: Disk, others: Collection[Disk]) -> Disk:
     """Return the disk as an incomplete one if it has lost a log, or the snapshot of a SNAP, before some epoch."""
     own = disk.repaired or disk
-    for before, after in list_epoch_changes(own) if own.is_sound else ():
+    for before, after in _list_epoch_changes(own) if own.is_sound else ():
         related = [each for each in others if _may_have_epoch(each, own, after)]
         if _is_gap(_EpochChange(own, before, after, related)):
             reason = f"version-2: a log or a snapshot before {after:#x} is missing"
@@ -87,7 +85,7 @@ def _may_have_epoch(other: Disk, disk: Disk, start: int) -> bool:
     return True
 
 
-def list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
+def _list_epoch_changes(disk: Disk) -> Iterator[tuple[int, int]]:
     """Yield the first zxid of each epoch that the server replays, after the zxid that precedes it in that replay."""
     before = disk.covered_zxid
     for run in disk.runs:
@@ -123,7 +121,7 @@ class _EpochChange:
             return True
         # A disk that never reached the epoch has no link to it. Its tree may still fit the digest that this one fails.
         return self.disk.mismatch is not None and any(
-            find_end_by_digest(other, self.disk, self.after) > self.before for other in self.others
+            _find_end_by_digest(other, self.disk, self.after) > self.before for other in self.others
         )
 
     @property
@@ -166,7 +164,7 @@ def _has_lost_received_snapshot(change: _EpochChange) -> bool:
     # A zxid with counter 0 only names a snapshot, and does not show which transaction was the last.
     if any(get_counter(end) for end in change.other_ends - {change.before}):
         return True
-    return not change.is_verified_by_digest and repeats_version(change.disk, change.before, change.after)
+    return not change.is_verified_by_digest and _repeats_version(change.disk, change.before, change.after)
 
 
 def _starts_from_empty_tree(change: _EpochChange) -> bool:
@@ -220,7 +218,7 @@ def _fails_digest_by_own_fault(change: _EpochChange) -> bool:
 
 
 @lru_cache(maxsize=8)
-def find_end_by_digest(earlier: Disk, disk: Disk, after: int) -> int:
+def _find_end_by_digest(earlier: Disk, disk: Disk, after: int) -> int:
     """Return the transaction of an earlier disk that the digest of the disk's record ``after`` continues, or 0."""
     last, record = earlier.last_zxid, clip_runs(disk.runs, after, after)
     valid = {each.name for each in earlier.directory.snapshots if each.event.valid}
@@ -261,7 +259,7 @@ def _skips_version(disk: Disk, before: int, after: int) -> bool:
     return any(step > 1 for step in _list_version_steps(disk, before, after))
 
 
-def repeats_version(disk: Disk, before: int, after: int) -> bool:
+def _repeats_version(disk: Disk, before: int, after: int) -> bool:
     """Return whether an epoch gives a znode a version or a cversion that it had before, so that it omits a write."""
     is_fuzzy = disk.snapshot_end > before
     return not is_fuzzy and any(step < 1 for step in _list_version_steps(disk, before, after))
@@ -293,27 +291,6 @@ def _get_counter_update(operation: TxnBody | None) -> tuple[str, str, int]:
     return (
         (operation.path, "version", operation.version) if isinstance(operation, SetDataTxn) else ("", "", 0)
     )
-
-
-def may_have_superseded_records(disk: Disk) -> bool:
-    """Return whether the snapshot of a SNAP may be missing, so that an epoch may omit the records before it."""
-    if disk.is_combined or not (disk.snapshot or disk.is_sound):
-        return True
-    return any(
-        _EpochChange(disk, before, after, ()).has_invalid_snapshot or is_contradicted(disk, before, after)
-        for before, after in list_epoch_changes(disk)
-    )
-
-
-def is_contradicted(disk: Disk, before: int, after: int) -> bool:
-    """Return whether a digest or a version is against the start of an epoch. A leader's lost znodes also cause that."""
-    is_verified = after in disk.digests.verified_epoch_starts
-    return not is_verified and (disk.mismatch is not None or repeats_version(disk, before, after))
-
-
-def may_fill_gap(other: Disk, disk: Disk) -> bool:
-    """Return whether another disk has transactions that this one skips. Without digests, they may be discarded ones."""
-    return any(_ends_epoch_later(other.all_links, *change) for change in list_epoch_changes(disk))
 
 
 def _ends_epoch_later(links: Iterable[Link], before: int, after: int) -> bool:

@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from itertools import permutations
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.model.quorums import Majority
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.model.zookeeper.presets.restart import RecordedFiles, RestartScope, StoppedServer
 from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.event import Hex
 from zabcheck.traces.restart.commits import may_be_committed
 from zabcheck.traces.restart.ranges import Ranges, Span
-from zabcheck.traces.restart.server_lists import list_loaded_configs
 from zabcheck.traces.results.restart import (
     DiskKind,
     ServerDisk,
@@ -20,10 +17,9 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.restart.problem import StoppedEnsemble
 
 
@@ -40,13 +36,6 @@ class Abstraction:
         kind = Files if self._members.release == FIXED else RecordedFiles
         self._files = {disk: self._ranges.build_files(disk, kind) for disk in copies}
         self.histories = {disk: files.restore().log.txns for disk, files in self._files.items()}
-        # With another zoo.cfg, the recorded lists still decide what was committed.
-        recorded = list_loaded_configs(recording) if recording.is_config_given else ()
-        self.former_quorums = {self._members.quorums, *(config.quorums for config in recorded)}
-        voters = self._members.quorums.voters
-        former_voters = voters.difference(_list_last_observers(ensemble.reader.histories))
-        if former_voters and former_voters != voters:
-            self.former_quorums.add(Majority(former_voters))
         originals = [disk for disk in copies if disk.kind is not DiskKind.COPIED]
         self.range_by_txn = {
             span.txn: self._describe_range(span, holders)
@@ -66,9 +55,7 @@ class Abstraction:
             Hex(span.last),
             span.length,
             holders=tuple(sorted({disk.server for disk in holders})),
-            # Dropping what the later epoch may well have is no known harm. It needs a choice instead.
-            may_be_committed=not self._ranges.is_unconfirmed(span.last)
-            and any(
+            may_be_committed=any(
                 may_be_committed(
                     span,
                     holders,
@@ -78,7 +65,7 @@ class Abstraction:
                     upgrades_sessions=self._members.upgrades_sessions,
                 )
                 or self._ensemble.has_other_proof(span.first, holders, quorums)
-                for quorums in self.former_quorums
+                for quorums in self._ensemble.former_quorums
             ),
             is_count_exact=span.is_exact,
         )
@@ -103,32 +90,6 @@ class Abstraction:
             lacks_logs=disk.lacks_logs or self._found[disk.server].lacks_logs,
         )
 
-    def may_hide_records(self) -> bool:
-        def is_logged(zxid: int) -> bool:
-            return any(disk.has_record(zxid) for disk in self._found.values())
-
-        unheld = (span for span in self._ranges.spans if span.txn not in self.range_by_txn)
-        has_unheld = any(is_logged(span.last) for span in unheld)
-        # After a restore, the disks may have used the zxids of such a copy again.
-        ends = (copy.last_zxid for copy in self._ensemble.copies.folders if copy.runs)
-        has_unlinked_copy = not all(map(is_logged, ends))
-        return has_unheld or has_unlinked_copy or bool(self.find_unlinked())
-
-    def find_unlinked(self) -> set[int]:
-        """Return the servers whose last transaction another snapshot is only assumed to have."""
-        return {
-            disk.server
-            for disk, other in permutations(self._found.values(), 2)
-            if self.histories[disk] and self._ranges.is_assumed(other, disk.last_zxid)
-        }
-
-    def find_skipping_logs(self, starting: Sequence[Disk]) -> tuple[int, ...]:
-        """Return the servers whose DIFF may omit transactions that no range stands for (ZOOKEEPER-2846)."""
-        learners = starting if self._members.switches.sends_log else ()
-        return tuple(
-            disk.server for disk in starting if any(self._ranges.may_skip(disk, each) for each in learners)
-        )
-
     def build_bounds(self, starting: Sequence[Disk]) -> dict[str, Any]:
         """Return the fields of the `RestartScope` in which the servers of ``starting`` start."""
         members, disks = self._members, self._disks.values()
@@ -151,14 +112,6 @@ class Abstraction:
                 txn for txn, each in self.range_by_txn.items() if each.may_be_committed
             ),
         }
-
-
-def _list_last_observers(histories: Mapping[int, ServerHistory]) -> Iterator[int]:
-    """Yield the servers whose logs end with an observer's role, whatever their zoo.cfg says now."""
-    for sid, history in histories.items():
-        roles = [each.role for each in history.periods if each.role not in (None, "looking")]
-        if roles[-1:] == ["observing"]:
-            yield sid
 
 
 def _choose_window(disks: Iterable[Disk]) -> int:

@@ -27,10 +27,6 @@ class WhatIf:
     repair: tuple[int, ...] = ()
     """The servers that start with `Disk.repaired`."""
 
-    @property
-    def removes_data(self) -> bool:
-        return bool(self.wipe or self.restore)
-
 
 def apply_what_if(found: Mapping[int, Disk], what_if: WhatIf, reader: DiskReader) -> dict[int, Disk]:
     """Return the disks with which the servers start; raise `UsageError` for a change that is impossible."""

@@ -1,4 +1,4 @@
-"""Finds the epochs that a stopped ensemble has used and established, also on disks that are gone.
+"""Finds the epochs that a stopped ensemble has used, also on disks that are gone.
 
 An epoch that wrote nothing may have left a sign in an epoch file, a file name, a log or a probe. A damaged epoch file
 can look like such a sign. If a restore has erased every sign, the plan keeps the transactions that the epoch discarded.
@@ -37,7 +37,6 @@ class Epochs:
             if each.is_evident
         ]
         self._states = [*lost, *(history.disk for history in histories.values())]
-        self.was_disk_lost = bool(lost)
 
     def find_last_joined(self, disks: Iterable[Disk]) -> int:
         """Return the highest ``currentEpoch`` that some server may have had."""
@@ -61,13 +60,3 @@ class Epochs:
         truncated = filter(None, (period.truncated_zxid for period in self._periods))
         ends = (*elected, *(each for each in truncated if get_epoch(each) == get_epoch(zxid)))
         return any(end is not None and end < zxid for end in ends)
-
-    def is_established_after(self, epoch: int, disks: Iterable[Disk]) -> bool:
-        """Return whether one of the disks is from a later epoch that a quorum has joined."""
-        later = [disk for disk in disks if disk.current_epoch > epoch]
-        ends = filter(get_counter, (disk.covered_or_logged_zxid for disk in later))
-        return (
-            any(get_epoch(zxid) > epoch for zxid in ends)
-            or any(disk.current_epoch in self._served for disk in later)
-            or self._recording.members.is_quorum(frozenset(disk.server for disk in later))
-        )

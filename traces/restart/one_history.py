@@ -2,7 +2,7 @@
 
 The records of all logs, sorted by zxid, are the *chain*. The files are one history if these conditions hold:
 
-1. The empty and unreadable disks are not a quorum.
+1. The empty and unreadable disks are not a quorum. `objections` checks that, and that no file shows a later write.
 2. Equal zxids have equal records, and the chain has no hole.
 3. No folder began an epoch without a part of the chain.
 4. Some server's own disk loads the whole chain.
@@ -15,39 +15,37 @@ Add no exception. A harmless failover and a lost disk can leave the same files, 
 from __future__ import annotations
 
 from itertools import chain as concatenate
-from itertools import combinations, pairwise
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.chain import Chain
-from zabcheck.traces.disks.forks import list_different_records
+from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.one_tree import compare_snapshots
+from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
 
 
 def find_failed_condition(
-    found: Mapping[int, Disk], starting: Sequence[Disk], copies: Sequence[Disk], quorums: QuorumVerifier
+    folders: Sequence[Disk], starting: Sequence[Disk], quorums: QuorumVerifier
 ) -> Doubt | None:
-    """Return the first condition that fails, or ``None`` if the files are one history.
+    """Return the first of the conditions 2 to 5 that fails, or ``None``.
 
     Args:
-        found: the disks in the recording.
+        folders: all supplied disks, backups and copies.
         starting: the disks with which the servers could start, after the what-if options and repairs.
-        copies: all other supplied folders.
         quorums: those of the ensemble.
     """
-    folders = [*found.values(), *copies]
-    chain = Chain.join(folders)
-    holders = [disk for disk in starting if disk.is_sound and _loads_all(disk, chain)]
+    chain, holders = Chain.join(folders), list_holders(folders, starting)
     failures = concatenate(
-        _check_readable_quorum(found, quorums),
-        _check_records(folders, chain),
+        compare_logs(folders),
+        _list_holes(chain),
         _check_epochs(folders, holders, chain, quorums),
         () if holders else [Doubt(DoubtKind.NO_WHOLE_DISK, detail=f"{chain.end:#x}")],
         compare_snapshots(folders, chain),
@@ -55,36 +53,21 @@ def find_failed_condition(
     return next(failures, None)
 
 
-def _check_readable_quorum(found: Mapping[int, Disk], quorums: QuorumVerifier) -> Iterator[Doubt]:
-    unreadable = quorums.voters - {sid for sid, disk in found.items() if _is_readable(disk.repaired or disk)}
-    if quorums.contains_quorum(unreadable):
-        yield Doubt(DoubtKind.LOST_QUORUM, tuple(sorted(unreadable)))
+def list_holders(folders: Sequence[Disk], starting: Sequence[Disk]) -> list[Disk]:
+    """Return the starting disks that load the whole chain, and all that the folders' snapshots are known to have."""
+    chain, ranges = Chain.join(folders), Ranges([*folders, *starting])
+    known = {txn for folder in folders for txn in ranges.list_history(folder)}
+    return [
+        disk
+        for disk in starting
+        if disk.is_sound and _loads_all(disk, chain) and known <= {*ranges.list_history(disk)}
+    ]
 
 
-def _is_readable(disk: Disk) -> bool:
-    is_damaged = any(log.damage and not log.is_empty_or_blank for log in disk.directory.logs)
-    return bool(disk.runs) and not is_damaged
-
-
-def _check_records(folders: Sequence[Disk], chain: Chain) -> Iterator[Doubt]:
-    for one, other in combinations(folders, 2):
-        servers = tuple(sorted({one.server, other.server}))
-        for zxid in list_different_records(one, other):
-            yield Doubt(DoubtKind.REUSED_ZXID, servers, f"{zxid:#x}")
+def _list_holes(chain: Chain) -> Iterator[Doubt]:
     for before, after in pairwise(chain.segments):
         if not Chain.may_follow(before.last, after.first):
             yield Doubt(DoubtKind.HOLE, detail=f"{before.last + 1:#x}")
-    for folder in folders:
-        zxid = _find_last_shown(folder)
-        if get_counter(zxid) and zxid > chain.end:
-            yield Doubt(DoubtKind.HOLE, detail=f"{zxid:#x}")
-
-
-def _find_last_shown(folder: Disk) -> int:
-    """Return the last transaction that a folder shows, also by the names of unreadable files."""
-    logs = (log.zxid - 1 for log in folder.directory.logs if not log.is_empty_or_blank)
-    snapshots = (max(each.event.zxid, each.event.digest_zxid or 0) for each in folder.directory.snapshots)
-    return max(folder.shown_zxid, *logs, *snapshots, 0)
 
 
 def _check_epochs(

@@ -19,10 +19,9 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
     from zabcheck.traces.disks.account import Disk
-    from zabcheck.traces.disks.replay_plan import Link
 
 
 class Span(NamedTuple):
@@ -55,11 +54,9 @@ class Ranges:
         )
         self._linked_epochs = {0, *links} - {*map(get_epoch, later)}
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
-        self._unconfirmed = {disk: self._list_unconfirmed(disk, links) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
         ends |= {link.before for link in links.values()}
-        ends |= {start for each in self._unconfirmed.values() for start, _ in each}
         self.spans = list(self._merge(sorted(filter(get_counter, ends)), fixed))
 
     def _merge(self, ends: Sequence[int], fixed: set[int]) -> Iterator[Span]:
@@ -85,48 +82,9 @@ class Ranges:
         return [(self._is_in_snapshot(disk, zxid), disk.has_record(zxid)) for disk in self._snapshots]
 
     def _is_in_snapshot(self, disk: Disk, zxid: int) -> bool:
-        """Return whether the snapshot has a transaction. Where no log shows that, the trees must."""
-        if not self.is_assumed(disk, zxid):
-            return zxid in self._snapshots[disk]
-        return not any(start < zxid <= end for start, end in self._unconfirmed[disk])
-
-    def _list_unconfirmed(self, disk: Disk, links: Mapping[int, Link]) -> list[tuple[int, int]]:
-        """Return the ends of other histories that nothing shows a snapshot to have, each as two zxids: (start, end].
-
-        A later epoch may have omitted them. That the tree lacks their znodes proves nothing, since it may have deleted
-        them. A history has another if it shows that one's last write, or a later write of the same epoch.
-        """
-        others = sorted(self._snapshots, key=lambda each: -each.covered_or_logged_zxid)
-        if not any(each.last_zxid and self.is_assumed(disk, each.covered_or_logged_zxid) for each in others):
-            return []
-        first_epoch = min(self._snapshots[disk].last_by_epoch)
-        shown, unconfirmed = dict[int, int](), []
-        for other in {id(each.files): each for each in (*others, disk)}.values():
-            end, write = other.covered_or_logged_zxid, max(other.last_writes.values(), default=0)
-            is_earlier = self.is_assumed(disk, end)
-            if is_earlier and write > shown.get(get_epoch(write), 0):
-                unconfirmed.append((max((each for each in shown.values() if each < write), default=0), end))
-            elif is_earlier or min(self._snapshots[other].last_by_epoch) <= first_epoch:
-                linked = History(end, links).last_by_epoch if is_earlier and write else {}
-                for epoch, zxid in (*other.last_writes.items(), *linked.items()):
-                    shown[epoch] = max(zxid, shown.get(epoch, 0))
-        return unconfirmed
-
-    def is_assumed(self, disk: Disk, zxid: int) -> bool:
-        """Return whether no log shows if the snapshot has a transaction."""
-        return get_epoch(zxid) < min(self._snapshots[disk].last_by_epoch)
-
-    def is_unconfirmed(self, zxid: int) -> bool:
-        """Return whether some snapshot of a later epoch is taken to lack a transaction only for want of evidence."""
-        return any(
-            self.is_assumed(disk, zxid) and not self._is_in_snapshot(disk, zxid) for disk in self._snapshots
-        )
-
-    def may_skip(self, disk: Disk, learner: Disk) -> bool:
-        """Return whether a log has the learner's last zxid, and goes on with an epoch whose predecessor is unknown."""
-        starts = (disk.covered_zxid + 1, *(run.first for run in disk.runs))
-        epochs = {get_epoch(zxid) for zxid in starts if get_counter(zxid) == 1} - self._linked_epochs
-        return disk.has_record(learner.last_zxid) and max(epochs, default=0) > learner.current_epoch
+        """Return whether the snapshot has a transaction. If no log shows that, the search finds no harm in it."""
+        history = self._snapshots[disk]
+        return get_epoch(zxid) < min(history.last_by_epoch) or zxid in history
 
     def list_history(self, disk: Disk) -> Sequence[Txn]:
         """Return the ranges that a server loads from a disk."""

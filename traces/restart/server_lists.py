@@ -15,6 +15,7 @@ from zabcheck.formats.config.config_string import to_model_configuration
 from zabcheck.formats.config.dynamic_files import NEXT_SUFFIX
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.model.formatting import join_with_and
+from zabcheck.model.quorums import Majority
 from zabcheck.traces.ingest.config_files import is_same_address, read_config_files
 from zabcheck.traces.ingest.discovery import SAMPLE_CONFIG
 from zabcheck.traces.membership.config_events import decode_configuration
@@ -25,7 +26,9 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.model.configuration import Configuration
+    from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.ingest.settings import Settings
 
@@ -183,3 +186,24 @@ def _may_be_loaded(
         or path.name.endswith(NEXT_SUFFIX)
         or configs[path].version == newest
     )
+
+
+def list_former_quorums(
+    recording: OpenRecording, histories: Mapping[int, ServerHistory]
+) -> list[QuorumVerifier]:
+    """Return the quorums that may have committed a transaction, which need not be those of the next start."""
+    quorums = recording.members.quorums
+    recorded = list_loaded_configs(recording) if recording.is_config_given else ()
+    former = [quorums, *(config.quorums for config in recorded)]
+    voters = quorums.voters.difference(_list_last_observers(histories))
+    if voters and voters != quorums.voters:
+        former.append(Majority(voters))
+    return [*dict.fromkeys(former)]
+
+
+def _list_last_observers(histories: Mapping[int, ServerHistory]) -> Iterator[int]:
+    """Yield the servers whose logs end with an observer's role, whatever their zoo.cfg says now."""
+    for sid, history in histories.items():
+        roles = [each.role for each in history.periods if each.role not in (None, "looking")]
+        if roles[-1:] == ["observing"]:
+            yield sid

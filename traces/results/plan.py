@@ -4,22 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.results.restart import START_ONLY_DOUBTS, DiskKind
+from zabcheck.traces.results.restart import FAILOVER_DOUBTS, START_ONLY_DOUBTS, DiskKind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from zabcheck.traces.event import Hex
-    from zabcheck.traces.results.restart import Doubt, RestartResult, ZxidRange
-
-
-def name_folder(path: str) -> str:
-    """Return the name that tells the folder of a copy from its server's other folders."""
-    folder = PurePosixPath(path)
-    return folder.parent.name if folder.name == "version-2" else folder.name
+    from zabcheck.traces.results.folders import Choice, InventoryRow
+    from zabcheck.traces.results.restart import Doubt, RestartResult
 
 
 class StepKind(StrEnum):
@@ -74,7 +67,7 @@ class Operation:
     archive: str | None = None
     """For ``restore``: the archive that is unpacked to `target`, on the machine that has it."""
     is_partial: bool = False
-    """For a copy or a truncation: whether `path` may have intact data that the server must not get."""
+    """For a copy: whether `path` may have intact data that the server must not get."""
 
     def map_paths(self, convert: Callable[[str], str]) -> Operation:
         target, archive = (each and convert(each) for each in (self.target, self.archive))
@@ -83,7 +76,7 @@ class Operation:
 
 @dataclass(frozen=True)
 class GivenUpFolder:
-    """A folder that no server reads after a choice. While a recording has it, zabcheck asks for that choice again."""
+    """A folder that no server reads after a choice. While a recording has it, zabcheck may ask for a choice again."""
 
     server: int
     path: str
@@ -121,53 +114,13 @@ class Step:
 
 
 @dataclass(frozen=True)
-class ClientWrites:
-    """The requests that have created, changed or deleted znodes in one history, and that another history lacks."""
-
-    count: int = 0
-    """The number of these writes that a supplied log has."""
-    is_count_exact: bool = True
-    """False if there may be others."""
-    first_time: int | None = None
-    """The time of the first counted one, in milliseconds since 1970 by the leader's clock."""
-    last_time: int | None = None
-    """The time of the last counted one."""
-    paths: tuple[str, ...] = ()
-    """The first 10,000 znodes in which the two trees differ because of these writes."""
-    other_paths: tuple[str, ...] = ()
-    """The first znodes in which they also differ, although no supplied file shows why."""
-    has_undone: bool = False
-    """Whether some of the counted writes went to znodes that are not in `paths`, since the trees agree on them."""
-
-    def __bool__(self) -> bool:
-        """Return whether there may be any."""
-        return bool(self.count or self.paths or not self.is_count_exact)
-
-
-@dataclass(frozen=True)
 class Loss:
     """All that a procedure may give up. The backup of its first step still has what any disk had."""
 
-    ranges: tuple[ZxidRange, ...] = ()
-    """The transactions that some disk has, and the ensemble may lack afterwards."""
-    paths: tuple[str, ...] = ()
-    """The first 10,000 znodes of `given_up`, from its ``paths`` and its ``other_paths``."""
-    path_count: int = 0
-    """The number of all those znodes."""
-    is_other_history: bool = False
-    """Whether a supplied tree does not fit this history, so that `ranges` may not describe the whole loss."""
     torn: tuple[int, ...] = ()
     """The servers that lose a torn record which no disk has intact. It may have been acknowledged."""
-    after: Hex | None = None
-    """If transaction logs are missing: the zxid after which any write may be lost."""
-    revived: tuple[ZxidRange, ...] = ()
-    """The transactions that a choice keeps, although a later epoch may have discarded them."""
-    extra_paths: tuple[str, ...] = ()
-    """If no znode is lost: the first ones that a choice keeps, although another tree lacks them."""
-    given_up: ClientWrites = ClientWrites()
-    """The client writes that the steps give up."""
-    brought_back: ClientWrites = ClientWrites()
-    """The client writes that a choice has, although a later epoch or, if it keeps a copy, a disk lacks them."""
+    is_choice: bool = False
+    """Whether the steps give up all that the kept folder lacks."""
 
 
 @dataclass(frozen=True)
@@ -178,28 +131,8 @@ class Procedure:
     """The confirmed steps."""
     loss: Loss
     """All that the steps may give up."""
-    source: int | None
-    """The server whose data replaces that of others."""
     search: RestartResult
     """The start orders after the changes."""
-    folder: str | None = None
-    """The copy of `source` that is kept, if that is not its disk."""
-    snapshot_source: int | None = None
-    """The other server whose snapshot is combined with the logs of `source`."""
-    name: str = ""
-    """For a choice: the value of ``--keep`` that selects it."""
-    served_last: bool = False
-    """Whether the evidence shows that a choice continues the history that served last."""
-
-    @property
-    def znode_count(self) -> int:
-        """The size of the tree that is kept."""
-        return self.steps[-1].znode_count or 0
-
-    @property
-    def ignored_copies(self) -> tuple[str, ...]:
-        """The copies that a choice gives up."""
-        return tuple(each.path for each in self.steps[-1].given_up_folders if each.is_copy)
 
     @property
     def start_order(self) -> tuple[tuple[int, ...], ...]:
@@ -208,8 +141,7 @@ class Procedure:
         return tuple(filter(None, (*groups[:1], tuple(sid for group in groups[1:] for sid in group))))
 
     def map_paths(self, convert: Callable[[str], str]) -> Procedure:
-        steps = tuple(step.map_paths(convert) for step in self.steps)
-        return replace(self, steps=steps, folder=self.folder and convert(self.folder))
+        return replace(self, steps=tuple(step.map_paths(convert) for step in self.steps))
 
     @property
     def changes_files(self) -> bool:
@@ -218,36 +150,26 @@ class Procedure:
 
 @dataclass(frozen=True)
 class RecoveryPlan:
-    """A procedure to follow, procedures to choose from, or the reasons why no server should start yet."""
+    """A procedure to follow, folders to choose from, or the reasons why no server should start yet."""
 
     restart: RestartResult
     """The start orders if the disks are only repaired."""
     release: str
     procedure: Procedure | None = None
     """The steps that need no choice, or those of the choice that is `kept`. There are none with `doubts`."""
-    choices: tuple[Procedure, ...] = ()
-    """The choices of what to keep. Their order is no advice. With `doubts`, they are the fallback, which does without
-    the missing logs.
-    """
+    unverified: Doubt | None = None
+    """The reason why the files are not verified to be one history, so that the operator must name a folder."""
+    inventory: tuple[InventoryRow, ...] = ()
+    """With `unverified`: the facts about each folder. Their order is no advice."""
+    choices: tuple[Choice, ...] = ()
+    """With `unverified`: the folders that can be kept."""
     doubts: tuple[Doubt, ...] = ()
-    """The reasons why the plan is withheld."""
+    """The reasons why the plan is withheld, even with a choice."""
     log_dirs: tuple[str, ...] = ()
-    """The places where the configurations expect the missing transaction logs."""
+    """The places where the configurations of the servers in `unverified` expect the transaction logs."""
     alternative: Procedure | None = None
     """If the steps need a start order: the ``steps`` and ``loss`` of a plan with one ``start``. Otherwise ``None``, as
     it is if the paths are unknown.
-    """
-    ignored_copies: tuple[str, ...] = ()
-    """The copies that the chosen plan gives up, or may give up if purged logs hide that."""
-    has_earlier_loss: bool = False
-    """Whether the recording shows or suggests lost commits that a disk may still have, although no server loads them.
-    The steps do not restore them.
-    """
-    unloaded_records: tuple[int, ...] = ()
-    """The servers whose logs have records that no server loads, because a SNAP has replaced their history."""
-    needs_choice: bool = False
-    """Whether the operator has yet to choose what to keep. `doubts` may withhold the choices, and a single fallback
-    needs no choice.
     """
     kept: str | None = None
     """The name of the choice that the operator has made with ``--keep``."""
@@ -257,21 +179,25 @@ class RecoveryPlan:
     """Whether the hosts are the pods of a StatefulSet, which cannot be relied on to start in an order."""
 
     @property
-    def chosen(self) -> Procedure | None:
-        """The choice that is `kept`, or a fallback that leaves nothing to choose."""
-        if self.needs_choice:
-            return None
-        return next((each for each in self.choices if self.kept in (None, each.name)), None)
+    def needs_choice(self) -> bool:
+        """Whether the operator has yet to name the folder to keep."""
+        return bool(self.choices) and self.kept is None
 
     @property
-    def advised_procedures(self) -> tuple[Procedure, ...]:
-        """The steps that the operator may follow now."""
-        return tuple(filter(None, (self.procedure or self.chosen, self.alternative)))
+    def reasons(self) -> tuple[Doubt, ...]:
+        """All reasons why there are no steps."""
+        return (self.unverified, *self.doubts) if self.unverified and self.kept is None else self.doubts
+
+    @property
+    def ignored_copies(self) -> tuple[str, ...]:
+        """The copies that the steps of a choice do not use."""
+        folders = self.procedure.steps[-1].given_up_folders if self.procedure else ()
+        return tuple(each.path for each in folders if each.is_copy)
 
     @property
     def procedures(self) -> tuple[Procedure, ...]:
-        """The `advised_procedures`, and then the other choices."""
-        return (*self.advised_procedures, *(each for each in self.choices if each is not self.chosen))
+        """The steps that the operator may follow."""
+        return tuple(filter(None, (self.procedure, self.alternative)))
 
     def map_paths(self, convert: Callable[[str], str]) -> RecoveryPlan:
         """Return the plan with converted paths of files."""
@@ -279,9 +205,10 @@ class RecoveryPlan:
             self,
             procedure=self.procedure and self.procedure.map_paths(convert),
             alternative=self.alternative and self.alternative.map_paths(convert),
-            choices=tuple(each.map_paths(convert) for each in self.choices),
+            choices=tuple(
+                replace(each, folder=each.folder and convert(each.folder)) for each in self.choices
+            ),
             log_dirs=tuple(map(convert, self.log_dirs)),
-            ignored_copies=tuple(map(convert, self.ignored_copies)),
         )
 
     @property
@@ -290,8 +217,10 @@ class RecoveryPlan:
 
     @property
     def suspects_harm(self) -> bool:
-        """Whether a choice is open, or a doubt leaves open that data is lost or wrong."""
-        return self.needs_choice or any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
+        """Whether data may be lost or wrong. Files that are merely not verified do not suggest that."""
+        if self.unverified and self.unverified.kind not in FAILOVER_DOUBTS and self.kept is None:
+            return True
+        return any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
 
     @property
     def is_urgent(self) -> bool:
