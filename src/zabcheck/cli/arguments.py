@@ -56,7 +56,7 @@ RESTART_OPTIONS = {
     "first": ("--first N...", "check only the order in which these servers start first, and show its trace"),
     "keep": (
         "--keep NAME",
-        "make this choice of the plan: accept the loss that it names, and print its steps",
+        "if the plan asks: print the steps that give every server this folder's tree",
     ),
     "quorum": ("--quorum FILE", "a zoo.cfg with the server list in force (default: those in the recording)"),
     "jars": ("--jars DIR", "let the ZooKeeper build in DIR load a temporary copy of each disk (needs Java)"),
