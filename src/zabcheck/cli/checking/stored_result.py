@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -32,6 +33,8 @@ def translate_result(stored: StoredResult, model: Model[Any]) -> None:
         return translate_property(name, model.properties)
 
     def translate_scope(scope: dict[str, Any], variants: tuple[str, ...] = ()) -> dict[str, Any]:
+        if model.name == "restart" and is_builtin(model):
+            scope = _drop_combined_choice(scope)
         return translate_query(scope, variants, read_choices(model.scope), model.variants)[0]
 
     stored.scope = translate_scope(stored.scope, stored.variants)
@@ -51,6 +54,12 @@ def translate_result(stored: StoredResult, model: Model[Any]) -> None:
     }
     stored.property_details = {rename(name): details for name, details in stored.property_details.items()}
     stored.selected = stored.selected and tuple(map(rename, stored.selected))
+
+
+def _drop_combined_choice(scope: dict[str, Any]) -> dict[str, Any]:
+    """Return the scope without a choice such as ``3+1``. The trace is that of a start without the choice's steps."""
+    is_combined = re.search(r"\+\d+(@\d+)?$", str(scope.get("keep")))
+    return {name: value for name, value in scope.items() if name != "keep"} if is_combined else scope
 
 
 def _translate_trace(trace: StoredTrace, scope: dict[str, Any], model: Model[Any]) -> None:
