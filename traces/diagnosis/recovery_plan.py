@@ -91,12 +91,10 @@ def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> Recove
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf())
     search_once = search.cache_searches(search.search_problem)
     restart = search_once(ensemble.build_problem(ensemble.repaired))
-    is_needed = {
-        Need.ALWAYS: True,
-        Need.UNLESS_SAFE: not _is_every_start_safe(restart) or ensemble.objection is not None,
-        Need.IF_LOSSY: restart.may_lose_commits,
-    }[need]
-    if not is_needed:
+    if need is Need.IF_LOSSY and not restart.may_lose_commits:
+        unfinished = tuple(each for each in restart.limitations if each.kind is DoubtKind.UNFINISHED)
+        return RecoveryPlan(restart, recording.members.release, doubts=unfinished)
+    if need is Need.UNLESS_SAFE and _is_every_start_safe(restart) and ensemble.objection is None:
         return RecoveryPlan(restart, recording.members.release)
     return planner.plan_recovery(ensemble, search_once, recording.kept_choice).plan
 
