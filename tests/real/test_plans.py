@@ -7,21 +7,30 @@ import shutil
 import pytest
 
 from tests.real.diagnosis.cluster import Server, parse_srvr
+from tests.real.diagnosis.session import read_trees
 from tests.real.jars import require_build
 from tests.real.plans.__main__ import main
-from tests.real.plans.disks import Disk
-from tests.real.plans.lines import find_false_lines
-from tests.real.plans.score import Result, can_keep_all, compute_figures, select_named
-from tests.real.plans.trial import Trial, change_files, copy_server_list, request_report, select_worst_quorum
+from tests.real.plans.disks import Disk, list_folders
+from tests.real.plans.record import Seed
+from tests.real.plans.score import Result, compute_figures
+from tests.real.plans.trees import FolderTree, load_trees
+from tests.real.plans.trial import (
+    Trial,
+    ask,
+    change_files,
+    copy_server_list,
+    find_false_counts,
+    has_steps,
+    select_worst_quorum,
+)
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
 from tests.real.test_remedies import Deployment
 from zabcheck.implementation.local.apache import build_classpath
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("after", "named"), [(None, {"/a"}), ("0x2", {"/a", "/c"})])
-def test_a_plan_names_a_write_by_its_path_or_by_a_bound(after, named) -> None:
-    assert select_named({"/a": 1, "/b": 2, "/c": 3}, {"paths": ["/a"], "after": after}) == named
+def test_half_of_the_sets_with_one_fault_use_autopurge() -> None:
+    assert sum(Seed(seed, has_one_fault=True).has_autopurge for seed in range(7, 37)) == 15
 
 
 def build_disk(snapshot, last, *, lacks=None, epoch=1):
@@ -44,35 +53,30 @@ def test_the_worst_quorum_has_the_lowest_votes_or_a_damaged_leader(third, quorum
     assert select_worst_quorum({1: build_disk(2, 5), 2: build_disk(2, 4), 3: third}, 2) == quorum
 
 
-@pytest.mark.parametrize(("snapshot", "last", "suffices"), [(2, 6, True), (3, 4, True), (2, 2, False)])
-def test_a_sound_snapshot_suffices_with_a_log_that_continues_it(snapshot, last, suffices) -> None:
-    damaged = build_disk(3, 6, lacks="/1")
-    assert can_keep_all([build_disk(snapshot, last), damaged], [damaged]) == suffices
+KEPT = {"needs_choice": True, "choices": ["1", "2"], "kept": "1", "steps": ["start"]}
 
 
 @pytest.mark.parametrize(
     ("observed", "scored", "missed"),
     [
-        ({"is_fallback": True}, {"named": {"/a"}, "has_sufficient_copy": False}, []),
-        ({}, {"named": {"/a"}, "has_sufficient_copy": False}, ["loses a write without a choice"]),
-        ({"kept": "1"}, {"named": {"/a"}}, ["avoidable loss, named or not"]),
-        ({"kept": "1"}, {"named": {"/a"}, "has_complete_choice": True}, []),
-        ({"kept": "1"}, {"false_lines": ["given_up omits /a"]}, ["a line of the choice is false"]),
-        ({"kept": "1"}, {"revived": {"/a"}}, []),
+        ({}, {"lost": {"/a"}}, ["loses a write without a choice"]),
+        (KEPT, {"lost": {"/a"}}, []),
+        (KEPT, {"lost": {"/a"}, "complete": ["2"]}, []),
+        (KEPT, {"lost": {"/a"}, "complete": ["3"]}, ["avoidable loss"]),
+        (KEPT, {"revived": {"/a"}}, []),
         ({}, {"revived": {"/a"}}, ["revives a write without a choice"]),
-        ({"passes_open_choice": True}, {}, ["passes while a choice is open"]),
+        (KEPT | {"passes_open_choice": True}, {}, ["passes or has steps while a choice is open"]),
+        (KEPT | {"false_counts": ["2"]}, {}, ["a folder's number of znodes is false"]),
+        (KEPT | {"steps": []}, {}, ["a choice has no steps"]),
+        (KEPT | {"wrong_paths": ["/a"]}, {}, ["a tree is not that of the kept folder"]),
+        (KEPT | {"deleted": ["log.1"]}, {}, ["deletes a snapshot or a record"]),
         ({}, {"has_one_fault": True}, []),
-        (
-            {"kept": "1"},
-            {"has_one_fault": True},
-            ["with one faulty disk, a plan without a choice restores service"],
-        ),
+        (KEPT, {"has_one_fault": True}, ["with one faulty disk, a plan without a choice restores service"]),
         (
             {},
             {"has_one_fault": True, "missing": {"/a"}},
             ["with one faulty disk, loses an acknowledged write"],
         ),
-        ({"node_counts": [6], "choice_count": 6}, {}, ["the node count is outside the plan's bounds"]),
         ({}, {"reuses_epoch": True}, ["the new epoch is not above all supplied ones"]),
         ({"node_counts": [5, 7]}, {}, []),
         ({"node_counts": [4, 5]}, {}, ["the node count is outside the plan's bounds"]),
@@ -82,52 +86,63 @@ def test_a_sound_snapshot_suffices_with_a_log_that_continues_it(snapshot, last, 
 )
 def test_each_fault_misses_its_target(observed, scored, missed) -> None:
     trial = Trial([], is_plan_shared=True, started=[1], is_serving=True, count_bounds=[5, 7], **observed)
-    result = Result(
-        trial,
-        has_sufficient_copy=True,
-        named=set(),
-        unnamed=set(),
-        outsiders=set(),
-        reuses_epoch=False,
-        kinds=[],
-    )
-    assert [each.label for each in compute_figures([result._replace(**scored)]) if not each.is_met] == missed
-
-
-def describe_writes(*paths, **changes):
-    return {
-        "count": len(paths),
-        "is_count_exact": True,
-        "first_time": 1,
-        "last_time": 2,
-        "paths": paths,
-        "other_paths": (),
-    } | changes
+    assert [each.label for each in compute_figures([Result(trial, **scored)]) if not each.is_met] == missed
 
 
 @pytest.mark.parametrize(
-    ("lines", "false_lines"),
+    ("plan", "expected"),
     [
-        ({}, []),
-        ({"given_up": describe_writes("/m0-1", "/a", count=0, is_count_exact=False)}, []),
-        ({"given_up": describe_writes()}, ["given_up omits ['/m0-1']"]),
-        ({"given_up": describe_writes("/m0-1", "/m0-2")}, ["given_up names ['/m0-2'], which the tree has"]),
-        ({"given_up": describe_writes("/m0-1", count=0)}, ["given_up counts 0 writes, but names 1 markers"]),
-        ({"brought_back": describe_writes()}, ["brought_back omits ['/m0-2']"]),
-        (
-            {"brought_back": describe_writes("/m0-1", "/m0-2")},
-            ["brought_back names ['/m0-1'], which the tree lacks"],
-        ),
-        (
-            {"brought_back": describe_writes("/m0-2", last_time=1)},
-            ["brought_back names a marker outside its times"],
-        ),
+        ({"steps": [], "alternative": None, "choices": [{"name": "1"}]}, False),
+        ({"steps": [{}]}, True),
+        ({"steps": [], "alternative": {"steps": [{}]}}, True),
+        ({"steps": [], "choices": [{"steps": [{}]}]}, True),
     ],
 )
-def test_finds_each_false_line_of_a_choice(lines, false_lines) -> None:
-    loss = {"given_up": describe_writes("/m0-1"), "brought_back": describe_writes("/m0-2")} | lines
-    found = find_false_lines(loss, {"/m0-2"}, {"/m0-1"}, {"/m0-2"}, {"/m0-1": 1, "/m0-2": 2})
-    assert list(found) == false_lines
+def test_finds_steps_anywhere_in_a_plan(plan, expected) -> None:
+    assert has_steps(plan) == expected
+
+
+@pytest.mark.parametrize(
+    ("names", "in_row", "in_choice", "false"),
+    [
+        (["1"], 7, 7, []),
+        (["1"], 8, 7, ["1"]),
+        (["1"], 7, 8, ["1"]),
+        (["1"], None, 7, ["1"]),
+        (["1", "2"], 7, 7, ["2"]),
+        (["1", "unloadable"], 7, 7, ["unloadable"]),
+    ],
+)
+def test_finds_each_false_number_of_znodes(names, in_row, in_choice, false) -> None:
+    plan = {
+        "inventory": [{"names": names, "znode_count": in_row}],
+        "choices": [{"name": "1", "znode_count": in_choice}],
+    }
+    assert find_false_counts(plan, {"1": FolderTree(7, {}, set()), "2": FolderTree(6, {}, set())}) == false
+
+
+def build_znode(data="", children=0):
+    return [data, 1, 1, 0, 0, 0, children, 0, 0, len(data), children, 1, "31:anyone"]
+
+
+@pytest.mark.parametrize(
+    ("changes", "differences"),
+    [
+        ({}, set()),
+        ({"/a/ephemeral": None, "/a": build_znode()}, set()),
+        ({"/a/ephemeral": build_znode()[:-1]}, set()),
+        ({"/b": build_znode()[:-1]}, {"/b"}),
+        ({"/a/ephemeral": build_znode("other")}, {"/a/ephemeral"}),
+        ({"/a": build_znode("other", children=1)}, {"/a"}),
+        ({"/b": build_znode(children=1)}, {"/b"}),
+        ({"/b": None}, {"/b"}),
+        ({"/c": build_znode()}, {"/c"}),
+    ],
+)
+def test_only_an_expiry_may_change_the_kept_tree(changes, differences) -> None:
+    znodes = {"/a": build_znode(children=1), "/a/ephemeral": build_znode(), "/b": build_znode()}
+    live = {path: znode for path, znode in (znodes | changes).items() if znode}
+    assert FolderTree(8, znodes, {"/a/ephemeral"}).find_differences(live) == differences
 
 
 @pytest.mark.parametrize("stale", ["server.1=old:1:2", "dynamicConfigFile=zoo.cfg.dynamic.1"])
@@ -147,7 +162,7 @@ def test_a_server_gets_the_list_of_another_and_keeps_its_settings(stale, tmp_pat
 
 
 def serve_after_lost_volume(ensemble):
-    """Let a lagging and a wiped server serve, and return the writes that they lack and those that only they have."""
+    """Let a lagging and a wiped server serve, and return the paths that each server lacks."""
     lagging = ensemble.start_and_fill()
     holder = ensemble.leader()
     (wiped,) = ensemble.clients.keys() - {lagging, holder}
@@ -165,29 +180,31 @@ def serve_after_lost_volume(ensemble):
     ensemble.wait_until_idle()
     for sid in (lagging, wiped):
         ensemble.kill(sid)
-    return tail, ensemble.acknowledged.keys() - common.keys() - tail
+    return {lagging: tail, wiped: tail, holder: ensemble.acknowledged.keys() - common.keys() - tail}
 
 
 @pytest.mark.servers
 @pytest.mark.filterwarnings("ignore")
-def test_each_choice_after_a_lost_volume_gives_up_exactly_the_writes_that_it_names(tmp_path) -> None:
+def test_each_choice_after_a_lost_volume_gives_every_server_that_folders_tree(tmp_path) -> None:
     ensemble = Deployment(tmp_path / "live", build_classpath(require_build()))
     homes = {sid: ensemble.get_home(sid) for sid in ensemble.clients}
+    servers = [Server(sid, homes[sid], port, 0, 0, None) for sid, port in ensemble.clients.items()]
     try:
-        tail, later = serve_after_lost_volume(ensemble)
+        lacking = serve_after_lost_volume(ensemble)
         written, recording = ensemble.acknowledged, tmp_path / "recording"
         for home in homes.values():
             shutil.copytree(home, recording / home.name)
         check = (tmp_path / "screen.txt", "check", "restart", "--from", recording)
-        report = request_report(*check)
-        assert report["verdict"] != "holds"
-        choices = report["plan"]["choices"]
-        assert sorted(choice["served_last"] for choice in choices) == [False, True]
-        for choice in choices:
-            given_up, brought_back = (tail, set()) if choice["served_last"] else (later, tail)
-            plan = request_report(*check, "--keep", choice["name"])["plan"]
-            for key, paths in (("given_up", given_up), ("brought_back", brought_back)):
-                assert (plan["loss"][key]["count"], {*plan["loss"][key]["paths"]}) == (len(paths), paths)
+        exit_code, report = ask(*check)
+        assert exit_code != 0
+        assert report["plan"]["needs_choice"]
+        assert not has_steps(report["plan"])
+        trees = load_trees(list_folders(homes), ensemble.jars)
+        assert find_false_counts(report["plan"], trees) == []
+        choices = {frozenset(lacking[choice["source"]]): choice for choice in report["plan"]["choices"]}
+        assert len(choices) == 2
+        for given_up, choice in choices.items():
+            plan = ask(*check, "--keep", choice["name"]).report["plan"]
             for home in homes.values():
                 shutil.rmtree(home)
                 shutil.copytree(recording / home.name, home)
@@ -197,9 +214,9 @@ def test_each_choice_after_a_lost_volume_gives_up_exactly_the_writes_that_it_nam
                     for sid in step["servers"]:
                         ensemble.start(sid)
                     ensemble.leader()
-            for sid, port in ensemble.clients.items():
-                response = Server(sid, homes[sid], port, 0, 0, None).probe().response
-                assert int(parse_srvr(response)["Node count"]) == choice["znode_count"]
+            for server in servers:
+                assert int(parse_srvr(server.probe().response)["Node count"]) == choice["znode_count"]
+            assert read_trees(servers) == [trees[choice["name"]].znodes] * len(servers)
             ensemble.acknowledged = {path: written[path] for path in written.keys() - given_up}
             ensemble.assert_trees_complete()
             ensemble.stop()

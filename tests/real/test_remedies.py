@@ -423,11 +423,11 @@ def repair_tail_after_empty_start(ensemble):
     ensemble.leader()
     assert ensemble.request_advice(AdviceKind.BACK_UP_BEFORE_START).peers == (holder,)
     report = ensemble.folder / "restart.json"
-    main(["check", "restart", "--from", str(ensemble.folder / "recording"), "--json", str(report)])
-    choices = json.loads(report.read_text())["plan"]["choices"]
+    recording = ensemble.folder / "recording"
+    main(["check", "restart", "--from", str(recording), "--keep", str(holder), "--json", str(report)])
     for sid in (lagging, wiped):
         ensemble.kill(sid)
-    for step in next(each for each in choices if each["source"] == holder)["steps"]:
+    for step in json.loads(report.read_text())["plan"]["steps"]:
         change_files(step, {sid: ensemble.get_home(sid) for sid in ensemble.clients})
         if step["kind"] == "start":
             for sid in step["servers"]:

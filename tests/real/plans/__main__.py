@@ -31,7 +31,9 @@ def build_parser() -> argparse.ArgumentParser:
     recorder.add_argument("--first-seed", type=int, default=0)
     recorder.add_argument("--sets", type=int, default=50)
     recorder.add_argument(
-        "--one-disk", action="store_true", help="only one lost, damaged or lagging disk, and no later epoch"
+        "--one-disk",
+        action="store_true",
+        help="only one lost, damaged or lagging disk, and no later epoch; half use autopurge",
     )
     scorer.add_argument("--seed", type=int, nargs="+", help="only these sets")
     return parser

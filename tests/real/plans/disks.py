@@ -1,7 +1,8 @@
-"""The markers, epochs and vote that a server's files have, read without zabcheck."""
+"""The folders of a server, and the markers, epochs and vote that their files have, read without zabcheck."""
 
 from __future__ import annotations
 
+import hashlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -9,7 +10,7 @@ from tests.real.diagnosis.disk import END_MARK, contains, get_zxid, read_content
 from tests.real.diagnosis.random_operator.run import name_transaction
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection, Iterable, Mapping
     from pathlib import Path
 
 
@@ -52,17 +53,43 @@ class Disk:
         return markers
 
 
-def read_disk(home: Path, markers: Collection[str], name: str = "version-2") -> Disk:
-    """Read the folders of that name in a server's dataDir and dataLogDir."""
+def list_folders(homes: Mapping[int, Path]) -> dict[str, list[Path]]:
+    """Return the directories of each folder, by its name for ``--keep``. A wiped disk has none."""
+    folders: dict[str, list[Path]] = {str(sid): [] for sid in homes}
+    for sid, home in homes.items():
+        for path in home.glob("*/version-2*"):
+            folders.setdefault(str(sid) if path.name == "version-2" else f"{sid}:{path.name}", []).append(
+                path
+            )
+    return folders
+
+
+def read_disk(directories: Iterable[Path], markers: Collection[str]) -> Disk:
+    """Read a folder's directories in a server's dataDir and dataLogDir."""
+    files = [path for directory in directories for path in directory.iterdir()]
     snapshots = {
         get_zxid(path): {marker for marker in markers if contains(content, marker)}
-        for path in home.glob(f"*/{name}/snapshot.*")
-        if (content := read_content(path)).endswith(END_MARK)
+        for path in files
+        if path.match("snapshot.*") and (content := read_content(path)).endswith(END_MARK)
     }
     records = {
         record.zxid: {name_transaction(record)}.intersection(markers)
-        for log in home.glob(f"*/{name}/log.*")
+        for log in files
+        if log.match("log.*")
         for record in read_log(log.read_bytes())
     }
-    texts = {path.name: path.read_text().strip() for path in home.glob(f"*/{name}/*Epoch")}
+    texts = {path.name: path.read_text().strip() for path in files if path.match("*Epoch")}
     return Disk(snapshots, records, {file: int(text) for file, text in texts.items() if text})
+
+
+def hash_records(home: Path) -> dict[bytes, Path]:
+    """Return a log below a server's home for each intact record, by the record's hash."""
+    return {
+        hashlib.sha256(repr(record._replace(end=0)).encode()).digest(): log
+        for log in home.rglob("log.*")
+        for record in read_log(log.read_bytes())
+    }
+
+
+def hash_snapshots(home: Path) -> dict[bytes, Path]:
+    return {hashlib.sha256(path.read_bytes()).digest(): path for path in home.rglob("snapshot.*")}

@@ -27,7 +27,7 @@ from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.diagnosis.views import cut_to_last_start
 from tests.real.diagnosis.writes import Mix
 from tests.real.jars import draw_release
-from tests.real.plans import damage
+from tests.real.plans import autopurge, damage
 from tests.real.plans.migrations import MIGRATIONS, RECONFIGURATIONS
 
 if TYPE_CHECKING:
@@ -55,6 +55,11 @@ class Seed:
     has_one_fault: bool = False
     """whether one disk is lost, damaged or lagging, and no epoch follows"""
 
+    @property
+    def has_autopurge(self) -> bool:
+        """Half of the seeds with one fault. Blocks of five leave it independent of the seed's other uses."""
+        return self.has_one_fault and self.seed // 5 % 2 == 1
+
     def __str__(self) -> str:
         return f"seed {self.seed}"
 
@@ -73,6 +78,7 @@ class StoppedSet:
     acknowledged: dict[str, int]
     """the zxid of each marker, or 0 if it was purged from all logs"""
     has_one_fault: bool = False
+    has_autopurge: bool = False
 
 
 def load_set(folder: Path) -> StoppedSet:
@@ -167,6 +173,12 @@ def draw_one_fault(rng: random.Random) -> tuple[list[Step], Change | None]:
     return chosen, change
 
 
+def add_purges(chosen: list[Step], rng: random.Random) -> list[Step]:
+    """The hourly purge can fall anywhere, so no log may link a backup or a lagging disk to the others."""
+    hour = rng.randint(0, len(chosen))
+    return [autopurge.purge_at_restart, *chosen[:hour], autopurge.purge_on_the_hour, *chosen[hour:]]
+
+
 def damage_one_disk(scenario: Scenario, change: Change) -> None:
     scenario.begin(change.__name__)
     server = scenario.rng.choice(scenario.cluster.voters)
@@ -186,12 +198,16 @@ def main(job: Job) -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     job.prepare_loopback()
     rng = random.Random(f"plan {job.plan.seed}")
-    has_one_fault = job.plan.has_one_fault
+    has_one_fault, has_autopurge = job.plan.has_one_fault, job.plan.has_autopurge
     migration = rng.choice(MIGRATIONS) if not has_one_fault and rng.random() < 0.15 else None
     cluster = Cluster(
         job.scratch,
         list(job.ports),
-        settings=[f"snapCount={rng.choice((60, 100, 300))}", "preAllocSize=64"],
+        settings=[
+            f"snapCount={rng.choice((60, 100, 300))}",
+            "preAllocSize=64",
+            *(autopurge.SETTINGS if has_autopurge else ()),
+        ],
         is_dynamic=migration in RECONFIGURATIONS,
         storage=Storage.draw(rng),
     )
@@ -208,6 +224,7 @@ def main(job: Job) -> None:
         start_and_back_up(scenario)
         if has_one_fault:
             chosen, change = draw_one_fault(rng)
+            chosen = add_purges(chosen, rng) if has_autopurge else chosen
         else:
             chosen, change = prepare_any_incident(scenario, migration), None
         supplied = [*run_until_power_fails(scenario, chosen), *cluster.servers]
@@ -233,6 +250,7 @@ def main(job: Job) -> None:
         [server.sid for server in cluster.servers],
         {path: zxids.get(path, 0) for path in scenario.workload.acknowledged},
         has_one_fault,
+        has_autopurge,
     )
     save_observation(stopped, job.target)
 

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from tests.real.diagnosis.observe import FAILURE_NAME
 from tests.real.diagnosis.score import count_errors, count_share, format_figure, list_recordings
 from tests.real.diagnosis.truth import OBSERVATION_NAME
-from tests.real.plans.disks import read_disk
-from tests.real.plans.lines import find_false_lines, read_times
+from tests.real.plans.disks import list_folders, read_disk
 from tests.real.plans.record import SERVERS_NAME, load_set
 from tests.real.plans.trial import Trial
 
@@ -23,134 +22,92 @@ if TYPE_CHECKING:
     from tests.real.plans.record import StoppedSet
 
 TARGET_PERCENT = 90
-RECENT_RESTORE, SET_ASIDE, SUPPLIED_COPY, DAMAGED_LEADER = KINDS = (
+# 25 of 30. The others ask, mostly because purges have removed the logs that link a disk or a backup.
+ONE_FAULT_TARGET_PERCENT = 83
+RECENT_RESTORE, SET_ASIDE, DAMAGED_LEADER = KINDS = (
     "a restore within an epoch",
     "a set-aside folder",
-    "a set-aside folder in the recording",
     "a damaged server that has led",
 )
 
 
 class Result(NamedTuple):
     trial: Trial
-    has_sufficient_copy: bool
-    """whether `can_keep_all` holds for the supplied disks and copies"""
-    named: set[str]
-    """the markers that some disk had, and that were lost as the plan said"""
-    unnamed: set[str]
-    outsiders: set[int]
-    """the started servers that are not in the configuration in force"""
-    reuses_epoch: bool
-    kinds: list[str]
-    false_lines: Sequence[str] = ()
-    """about the choice that was kept"""
+    complete: Collection[str] = ()
+    """the folders that load every supplied marker"""
+    lost: Collection[str] = ()
+    """the markers that some folder had, and the live tree lacks"""
     revived: Collection[str] = ()
     """the live markers that only a copy had"""
-    has_complete_choice: bool = False
-    """whether an open choice names no loss of a supplied marker"""
-    has_one_fault: bool = False
     missing: Collection[str] = ()
-    """the acknowledged markers that the live tree lacks, whether or not a disk had them"""
+    """the acknowledged markers that the live tree lacks, whether or not a folder had them"""
+    outsiders: Collection[int] = ()
+    """the started servers that are not in the configuration in force"""
+    reuses_epoch: bool = False
+    kinds: Collection[str] = ()
+    has_one_fault: bool = False
+    has_autopurge: bool = False
 
     @property
     def has_avoidable_loss(self) -> bool:
-        return self.has_sufficient_copy and bool(self.named or self.unnamed) and not self.has_complete_choice
+        """Whether a marker is lost, although a folder loads all of them, and no choice offers such a folder."""
+        return bool(self.lost and self.complete) and {*self.complete}.isdisjoint(self.trial.choices)
 
     @property
-    def is_plain(self) -> bool:
-        """Whether the plan is neither a choice nor a fallback."""
-        return self.trial.kept is None and not self.trial.is_fallback
+    def is_restored_without_choice(self) -> bool:
+        return self.trial.is_serving and not self.trial.needs_choice
 
     @property
     def has_wrong_count(self) -> bool:
         if not self.trial.node_counts:
             return False
         lowest, highest = self.trial.count_bounds
-        is_line_wrong = self.trial.choice_count not in (None, highest)
-        return is_line_wrong or any(not lowest <= count <= highest for count in self.trial.node_counts)
+        return any(not lowest <= count <= highest for count in self.trial.node_counts)
 
 
-def can_keep_all(disks: Sequence[Disk], damaged: Sequence[Disk]) -> bool:
-    """Return whether one snapshot has all supplied markers, together with its own log or a damaged server's."""
-    supplied = set().union(*(disk.markers for disk in disks))
-    return any(
-        markers | log.replay(zxid) == supplied
-        for disk in disks
-        for zxid, markers in disk.snapshots.items()
-        for log in (disk, *damaged)
-    )
-
-
-def list_kinds(
-    stopped: StoppedSet, disks: Mapping[str, Disk], copies: Sequence[Disk], trial: Trial
-) -> list[str]:
+def list_kinds(stopped: StoppedSet, disks: Mapping[str, Disk]) -> list[str]:
     history = "\n".join(stopped.history)
     restores = " ".join(re.findall(r"(?:restore_recent|set_aside) .*", history))
     epochs = {disks[sid].last_zxid >> 32 for sid in re.findall(r"server (\d+): all", restores)}
     applies = {
         RECENT_RESTORE: max(stopped.acknowledged.values()) >> 32 in epochs,
-        SET_ASIDE: copies,
-        SUPPLIED_COPY: copies and trial.has_copies,
+        SET_ASIDE: disks.keys() - stopped.homes.keys(),
         DAMAGED_LEADER: re.search(r"let_damaged_server_lead \(server (\d+), leader \1\)", history),
     }
     return list(filter(applies.get, KINDS))
 
 
-def select_named(lost: Mapping[str, int], loss: Mapping) -> set[str]:
-    """Return those of the markers, given with their zxids, that a plan names by path or by its bound."""
-    after = int(loss["after"], 16) if loss["after"] else None
-    return {
-        path for path, zxid in lost.items() if path in loss["paths"] or (after is not None and zxid > after)
-    }
-
-
 def score_set(folder: Path, trial: Trial) -> Result:
     stopped = load_set(folder)
-    homes = {sid: folder / SERVERS_NAME / name for sid, name in stopped.homes.items()}
-    own = {sid: read_disk(home, stopped.acknowledged) for sid, home in homes.items()}
-    copies = [
-        read_disk(home, stopped.acknowledged, name)
-        for home in homes.values()
-        for name in {path.name for path in home.glob("*/version-2?*")}
-    ]
-    disks = [*own.values(), *(copies if trial.has_copies else ())]
-    # The recorder removes the first marker from one server, which may pass its tree on to others.
-    has_damage = any(step.startswith("let_damaged_server_lead") for step in stopped.history)
-    removed = next(iter(stopped.acknowledged))
-    damaged = [disk for disk in disks if has_damage and removed not in disk.loaded_markers]
-    supplied = set().union(*(disk.markers for disk in disks))
+    folders = list_folders({int(sid): folder / SERVERS_NAME / name for sid, name in stopped.homes.items()})
+    disks = {name: read_disk(directories, stopped.acknowledged) for name, directories in folders.items()}
+    supplied = set().union(*(disk.markers for disk in disks.values()))
     live = {*trial.markers}
     missing = stopped.acknowledged.keys() - live if trial.node_counts else set()
-    lost = {path: stopped.acknowledged[path] for path in supplied & missing}
-    revived = (live & supplied).difference(*(disk.markers for disk in own.values()))
-    if has_damage:
-        revived.discard(removed)  # the servers have its transaction, although their trees lack the znode
-    false_lines = []
-    if trial.kept and trial.node_counts:
-        times = read_times(folder / SERVERS_NAME)
-        false_lines += find_false_lines(trial.choices[trial.kept], live, {*lost}, revived, times)
-    at_stake = {path: stopped.acknowledged[path] for path in supplied}
-    named = select_named(lost, trial.loss) if lost else set()
+    revived = (live & supplied).difference(*(disks[sid].markers for sid in stopped.homes))
+    if any(step.startswith("let_damaged_server_lead") for step in stopped.history):
+        # The recorder removes the first marker from a tree, but the servers have its transaction.
+        revived.discard(next(iter(stopped.acknowledged)))
+    highest_epoch = max(disk.highest_epoch for disk in disks.values())
     return Result(
         trial,
-        can_keep_all(disks, damaged),
-        named,
-        lost.keys() - named,
-        {*trial.started} - {*stopped.members},
-        trial.first_epoch is not None and trial.first_epoch <= max(disk.highest_epoch for disk in disks),
-        list_kinds(stopped, own, copies, trial),
-        false_lines,
-        revived,
-        any(not select_named(at_stake, loss) for loss in trial.choices.values()),
-        stopped.has_one_fault,
-        missing,
+        complete=[name for name, disk in disks.items() if disk.loaded_markers == supplied],
+        lost=supplied & missing,
+        revived=revived,
+        missing=missing,
+        outsiders={*trial.started} - {*stopped.members},
+        reuses_epoch=trial.first_epoch is not None and trial.first_epoch <= highest_epoch,
+        kinds=list_kinds(stopped, disks),
+        has_one_fault=stopped.has_one_fault,
+        has_autopurge=stopped.has_autopurge,
     )
 
 
 def compute_figures(results: Sequence[Result]) -> list[Figure]:
-    sufficient = [result for result in results if result.has_sufficient_copy]
+    sufficient = [result for result in results if result.complete]
+    asking = [result.trial for result in results if result.trial.needs_choice or result.trial.unverified]
     followed = [result for result in results if result.trial.started]
-    plain = [result for result in followed if result.is_plain]
+    plain = [result for result in followed if result.trial.kept is None]
     chosen = [result for result in followed if result.trial.kept]
     one_fault = [result for result in results if result.has_one_fault]
     return [
@@ -160,13 +117,19 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
         ),
         count_share("the alternative is taken", [each.trial.is_alternative for each in followed]),
         count_share("a choice is named", [each.trial.kept is not None for each in followed]),
-        count_errors("passes while a choice is open", [each.trial.passes_open_choice for each in results]),
-        count_errors("a line of the choice is false", [bool(each.false_lines) for each in chosen]),
-        count_errors("loses a write without a choice", [bool(each.named or each.unnamed) for each in plain]),
+        count_errors(
+            "passes or has steps while a choice is open", [each.passes_open_choice for each in asking]
+        ),
+        count_errors("a folder's number of znodes is false", [bool(each.false_counts) for each in asking]),
+        count_errors("a choice has no steps", [not each.steps for each in asking if each.kept]),
+        count_errors(
+            "a tree is not that of the kept folder", [bool(each.trial.wrong_paths) for each in chosen]
+        ),
+        count_errors("deletes a snapshot or a record", [bool(each.trial.deleted) for each in followed]),
+        count_errors("loses a write without a choice", [bool(each.lost) for each in plain]),
         count_errors("revives a write without a choice", [bool(each.revived) for each in plain]),
-        count_errors("avoidable loss, named or not", [each.has_avoidable_loss for each in followed]),
-        count_errors("loses a write that the plan does not name", [bool(each.unnamed) for each in followed]),
-        count_share("loses a write that the plan names", [bool(each.named) for each in followed]),
+        count_errors("avoidable loss", [each.has_avoidable_loss for each in followed]),
+        count_share("the kept folder lacks a write", [bool(each.lost) for each in chosen]),
         count_errors(
             "the node count is outside the plan's bounds", [each.has_wrong_count for each in followed]
         ),
@@ -187,14 +150,16 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
             TARGET_PERCENT,
         ),
         count_share(
-            "  as a fallback or a choice",
-            [each.trial.is_serving and not each.is_plain for each in sufficient],
+            "  by a choice", [each.trial.is_serving and each.trial.needs_choice for each in sufficient]
         ),
         count_share("  or once the list in force is named", [each.trial.is_serving for each in sufficient]),
         count_share(
             "with one faulty disk, a plan without a choice restores service",
-            [each.is_plain and each.trial.is_serving for each in one_fault],
-            TARGET_PERCENT,
+            [each.is_restored_without_choice for each in one_fault],
+            ONE_FAULT_TARGET_PERCENT,
+        ),
+        count_share(
+            "  with autopurge", [each.is_restored_without_choice for each in one_fault if each.has_autopurge]
         ),
         count_errors(
             "with one faulty disk, loses an acknowledged write", [bool(each.missing) for each in one_fault]
@@ -209,22 +174,26 @@ def score(folder: Path, trials: Path, seeds: Collection[int] | None) -> bool:
         trial = Trial(**json.loads((each / OBSERVATION_NAME).read_text()))
         results.append(result := score_set(folder / each.name, trial))
         notes = {
+            "autopurge": result.has_autopurge,
             f"doubts: {', '.join(trial.doubts)}": trial.doubts,
+            f"unverified: {trial.unverified}": trial.unverified,
             f"keeps {trial.kept} of {', '.join(trial.choices)}": trial.kept,
-            "fallback": trial.is_fallback,
-            f"FALSE: {'; '.join(result.false_lines)}": result.false_lines,
+            "PASSES AN OPEN CHOICE": trial.passes_open_choice,
+            f"FALSE COUNTS OF {trial.false_counts}": trial.false_counts,
+            f"{len(trial.wrong_paths)} WRONG PATHS {trial.wrong_paths[:5]}": trial.wrong_paths,
+            f"DELETES {trial.deleted}": trial.deleted,
             f"revives {len(result.revived)}": result.revived,
             f"LACKS {sorted(result.missing)}": result.has_one_fault and result.missing,
             "alternative": trial.is_alternative,
-            f"loses {len(result.named)} named": result.named,
-            f"LOSES {sorted(result.unnamed)}": result.unnamed,
+            f"gives up {len(result.lost)}": trial.kept and result.lost,
+            f"LOSES {sorted(result.lost)}": not trial.kept and result.lost,
             "AVOIDABLE LOSS": result.has_avoidable_loss,
             f"NODE COUNTS {trial.node_counts} OUTSIDE {trial.count_bounds}": result.has_wrong_count,
             f"LOW EPOCH {trial.first_epoch}": result.reuses_epoch,
             "DIVERGED": trial.is_diverged,
             f"then {trial.final_status}": trial.final_status,
             "NO SERVICE": not trial.is_serving,
-            "no sufficient copy": not result.has_sufficient_copy,
+            "no sufficient copy": not result.complete,
             "DIFFERENT PLANS": not trial.is_plan_shared,
         }
         print(f"{each.name:>5}  {', '.join(trial.steps[1:-1])}", *filter(notes.get, notes), sep="; ")  # noqa: T201

@@ -1,8 +1,8 @@
 """Installs a stopped set, asks zabcheck for its plan, carries out the JSON steps, and observes the servers.
 
-The program knows nothing about the damage. It draws an open choice from the seed, and names it with `--keep`. It takes
-the alternative on odd seeds, and a fallback because no lost log will return. `run_plans` runs this module as a process,
-which reads a pickled `Job` from its standard input.
+The program knows nothing about the damage. If a choice is open, it names a folder with `--keep`. It takes the
+alternative on odd seeds. `run_plans` runs this module as a process, which reads a pickled `Job` from its standard
+input.
 """
 
 from __future__ import annotations
@@ -18,23 +18,26 @@ import sys
 from contextlib import redirect_stdout
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from kazoo.protocol.serialization import GetChildren, Sync
 
 from tests.real.diagnosis.cluster import Cluster, Server, parse_srvr, poll
 from tests.real.diagnosis.observe import save_observation
 from tests.real.diagnosis.session import open_session, read_trees
-from tests.real.plans.disks import read_disk
+from tests.real.plans.disks import hash_records, hash_snapshots, list_folders, read_disk
 from tests.real.plans.record import SERVERS_NAME, load_set
+from tests.real.plans.trees import load_trees
 from zabcheck.cli.main import main as run_zabcheck
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping
 
     from tests.real.diagnosis.observe import Job
+    from tests.real.diagnosis.session import Tree
     from tests.real.plans.disks import Disk
     from tests.real.plans.record import StoppedSet
+    from tests.real.plans.trees import FolderTree
 
 COLLECT_SCRIPT = Path(__file__).parents[3] / "docs/collect-recording.sh"
 # Seconds after which a server that does not serve is taken to be unable to.
@@ -58,18 +61,22 @@ class Trial:
     """whether `validate` has the plan of `check restart`, if it has one"""
     has_named_config: bool = False
     """whether the first plan asked for the list in force, which the program then put on every member"""
-    has_copies: bool = False
-    """whether the recording includes the folders beside version-2, which the collection script omits"""
     steps: list[str] = field(default_factory=list)
-    choices: dict[str, dict] = field(default_factory=dict)
-    """the loss of each open choice, by name"""
+    needs_choice: bool = False
+    unverified: str | None = None
+    """the kind of the condition that failed"""
+    choices: list[str] = field(default_factory=list)
     kept: str | None = None
     """the name that was passed to --keep"""
-    is_fallback: bool = False
     passes_open_choice: bool = False
-    """whether `check restart` said "holds", or had steps outside the choices, before one was named"""
+    """whether `check restart` passed, or either command had steps, before a folder was named"""
+    false_counts: list[str] = field(default_factory=list)
+    """the folders whose number of znodes, in the inventory or a choice, is not the one that ZooKeeper loads"""
+    wrong_paths: list[str] = field(default_factory=list)
+    """at which a server's tree is not that of the kept folder"""
+    deleted: list[str] = field(default_factory=list)
+    """the files whose snapshot or intact records their server no longer has in any folder"""
     is_alternative: bool = False
-    loss: dict | None = None
     started: list[int] = field(default_factory=list)
     most_leaders: int = 0
     is_serving: bool = False
@@ -79,13 +86,16 @@ class Trial:
     node_counts: list[int] = field(default_factory=list)
     count_bounds: list[int] = field(default_factory=list)
     """the lowest and the highest node count that the plan gives"""
-    choice_count: int | None = None
-    """the number of znodes in the line of the choice or the fallback"""
     final_status: str | None = None
     """of `validate` after the steps"""
     is_diverged: bool = False
     markers: list[str] = field(default_factory=list)
     """the children of the root that every serving server has"""
+
+
+class Answer(NamedTuple):
+    exit_code: int
+    report: dict
 
 
 def change_files(step: Mapping, homes: Mapping[int, Path]) -> None:
@@ -140,12 +150,12 @@ def copy_server_list(source: Path, home: Path) -> None:
     config.write_text(text)
 
 
-def request_report(screen: Path, *arguments: object) -> dict:
-    """Run zabcheck, save its output, and return its JSON report."""
+def ask(screen: Path, *arguments: object) -> Answer:
+    """Run zabcheck, and save its output and its JSON report."""
     with redirect_stdout(io.StringIO()) as text:
-        run_zabcheck([*map(str, arguments), "--json", str(report := screen.with_suffix(".json"))])
+        exit_code = run_zabcheck([*map(str, arguments), "--json", str(report := screen.with_suffix(".json"))])
     screen.write_text(text.getvalue())
-    return json.loads(report.read_text())
+    return Answer(exit_code, json.loads(report.read_text()))
 
 
 def is_voter(server: Server) -> bool:
@@ -162,8 +172,17 @@ def select_worst_quorum(disks: Mapping[int, Disk], size: int) -> list[int]:
 
 def follow(
     steps: Iterable[Mapping], servers: Mapping[int, Server], stopped: StoppedSet, trial: Trial
-) -> None:
-    """Carry out the steps in the worst order that they permit."""
+) -> list[Tree]:
+    """Carry out the steps in the worst order that they permit, and return the trees that the servers then serve."""
+    homes = {sid: server.home for sid, server in servers.items()}
+    supplied = {
+        read: {home: read(home) for home in homes.values()} for read in (hash_records, hash_snapshots)
+    }
+
+    def note_deleted(read: Callable[[Path], dict[bytes, Path]]) -> None:
+        for home, before in supplied[read].items():
+            files = {str(before[key].relative_to(home.parent)) for key in before.keys() - read(home).keys()}
+            trial.deleted = sorted({*trial.deleted, *files})
 
     def is_settled() -> bool:
         responses = [parse_srvr(servers[sid].ask_srvr()) for sid in trial.started]
@@ -182,24 +201,30 @@ def follow(
             poll(lambda: is_settled() or not all(servers[sid].is_running for sid in trial.started), PATIENCE)
 
     voters = {sid for sid in stopped.members if is_voter(servers[sid])}
+    trees = []
     for step in steps:
         trial.steps.append(step["kind"])
-        change_files(step, {sid: server.home for sid, server in servers.items()})
+        change_files(step, homes)
         if step["kind"] == "start":
             if not trial.started:
-                permitted = voters.intersection(step["servers"])
-                disks = {sid: read_disk(servers[sid].home, stopped.acknowledged) for sid in permitted}
+                note_deleted(hash_records)
+                note_deleted(hash_snapshots)
+                permitted, folders = voters.intersection(step["servers"]), list_folders(homes)
+                disks = {sid: read_disk(folders[str(sid)], stopped.acknowledged) for sid in permitted}
                 start(select_worst_quorum(disks, len(voters) // 2 + 1))
             elif not is_settled():
-                return  # a later group must wait until the started servers serve
+                break  # a later group must wait until the started servers serve
             start(step["servers"])
         elif step["kind"] == "verify":
-            observe([servers[sid] for sid in stopped.members], trial)
+            trees = observe([servers[sid] for sid in stopped.members], trial)
             trial.count_bounds = [step["min_znode_count"], step["znode_count"]]
             trial.is_serving &= is_settled()
+            if not stopped.has_autopurge:
+                note_deleted(hash_records)  # by a TRUNC; a server may rewrite a snapshot, however
+    return trees
 
 
-def observe(servers: list[Server], trial: Trial) -> None:
+def observe(servers: list[Server], trial: Trial) -> list[Tree]:
     serving = [server for server in servers if server.ask_mode()]
     trial.node_counts = [int(parse_srvr(server.ask_srvr())["Node count"]) for server in serving]
     children = []
@@ -210,6 +235,7 @@ def observe(servers: list[Server], trial: Trial) -> None:
     trial.markers = sorted(set.intersection(*children)) if children else []
     trees = read_trees(serving)
     trial.is_serving = serving == servers and trees == trees[:1] * len(trees)
+    return trees
 
 
 def verify(servers: list[Server], znode_count: int, trial: Trial) -> None:
@@ -227,24 +253,29 @@ def collect_and_kill(cluster: Cluster, target: Path, *, has_script: bool) -> Non
     cluster.kill_all()
 
 
-def choose(report: Mapping, check: Sequence[object], job: Job, trial: Trial) -> dict:
-    """Return the procedure to follow, after naming a choice if one is open."""
-    plan = report["plan"]
-    trial.is_fallback = bool(plan["doubts"] and plan["choices"])
-    if plan["needs_choice"]:
-        trial.passes_open_choice = report["verdict"] == "holds" or bool(plan["steps"])
-        trial.choices = {choice["name"]: choice["loss"] for choice in plan["choices"]}
-        trial.kept = random.Random(f"keep {job.plan.seed}").choice(sorted(trial.choices))
-        [line] = (choice for choice in plan["choices"] if choice["name"] == trial.kept)
-        trial.choice_count = line["znode_count"]
-        plan = request_report(job.target / "keep.txt", *check, "--keep", trial.kept)["plan"]
-        if trial.is_fallback:  # its steps stay in the choices, because they are not confirmed
-            [plan] = (choice for choice in plan["choices"] if choice["name"] == plan["kept"])
-    elif trial.is_fallback:
-        [plan] = plan["choices"]
-        trial.choice_count = plan["znode_count"]
-    trial.is_alternative = bool(plan.get("alternative") and job.plan.seed % 2)
-    return plan["alternative"] if trial.is_alternative else plan
+def has_steps(value: object) -> bool:
+    """Return whether there are steps anywhere in a part of a JSON report."""
+    if isinstance(value, dict):
+        return bool(value.get("steps")) or any(map(has_steps, value.values()))
+    return isinstance(value, list) and any(map(has_steps, value))
+
+
+def find_false_counts(plan: Mapping, trees: Mapping[str, FolderTree]) -> list[str]:
+    """Return the folders whose count is not that of their tree. Each choice must have a tree, and a row."""
+    rows = {name: row["znode_count"] for row in plan["inventory"] for name in row["names"]}
+    claims = [(name, count) for name, count in rows.items() if count is not None]
+    for choice in plan["choices"]:
+        claims += [(choice["name"], choice["znode_count"]), (choice["name"], rows.get(choice["name"]))]
+    return sorted({name for name, count in claims if name not in trees or count != trees[name].node_count})
+
+
+def choose(plan: Mapping, seed: int, *, has_one_fault: bool) -> str:
+    """Draw a folder to keep. After one fault no write may be lost, so take the latest one in the inventory."""
+    names = sorted(choice["name"] for choice in plan["choices"])
+    if has_one_fault:
+        zxids = {name: row["last_zxid"] for row in plan["inventory"] for name in row["names"]}
+        return max(names, key=lambda name: int(zxids[name], 16))
+    return random.Random(f"keep {seed}").choice(names)
 
 
 def main(job: Job) -> None:
@@ -253,11 +284,12 @@ def main(job: Job) -> None:
     stopped, has_script = load_set(job.plan.folder), job.plan.seed % 3 == 0
     servers, recording = install(stopped, job), job.scratch / "recording"
     collect(servers.values(), recording, has_script=has_script)
-    own = request_report(job.target / "validate.txt", "validate", recording)["plan"]
+    own = ask(job.target / "validate.txt", "validate", recording).report["plan"]
     check = ("check", "restart", "--from", recording)
-    report = request_report(job.target / "check.txt", *check)
-    doubts = [doubt["kind"] for doubt in report["plan"]["doubts"]]
-    trial = Trial(doubts, is_plan_shared=own in (None, report["plan"]), has_copies=not has_script)
+    answers = [ask(job.target / "check.txt", *check)]
+    plan = answers[0].report["plan"]
+    doubts = [doubt["kind"] for doubt in plan["doubts"]]
+    trial = Trial(doubts, is_plan_shared=own in (None, plan))
     if "differing server lists" in doubts:
         *others, newest = (servers[sid].home for sid in stopped.members)
         for home in others:
@@ -265,16 +297,38 @@ def main(job: Job) -> None:
         shutil.rmtree(recording)
         collect(servers.values(), recording, has_script=has_script)
         check += ("--quorum", newest / "zoo.cfg")
-        report = request_report(job.target / "again.txt", *check)
-        trial.has_named_config = True
-    procedure = choose(report, check, job, trial)
-    trial.loss = procedure["loss"]
+        answers.append(ask(job.target / "again.txt", *check))
+        plan, trial.has_named_config = answers[-1].report["plan"], True
+    trial.passes_open_choice = bool(own and own["needs_choice"] and has_steps(own)) or any(
+        exit_code == 0 or report["verdict"] == "holds" or has_steps(report["plan"])
+        for exit_code, report in answers
+        if report["plan"]["needs_choice"] or report["plan"]["unverified"]
+    )
+    trial.needs_choice, trial.unverified = (
+        plan["needs_choice"],
+        plan["unverified"] and plan["unverified"]["kind"],
+    )
+    trial.choices = [choice["name"] for choice in plan["choices"]]
+    folders = {}
+    if plan["inventory"] or trial.choices:
+        homes = {sid: server.home for sid, server in servers.items()}
+        folders = load_trees(list_folders(homes), servers[stopped.members[0]].release.jars)
+        trial.false_counts = find_false_counts(plan, folders)
+    if trial.needs_choice and trial.choices:
+        trial.kept = choose(plan, job.plan.seed, has_one_fault=stopped.has_one_fault)
+        plan = ask(job.target / "keep.txt", *check, "--keep", trial.kept).report["plan"]
+    trial.is_alternative = bool(plan["alternative"] and job.plan.seed % 2)
     try:
-        follow(procedure["steps"], servers, stopped, trial)
+        trees = follow(
+            (plan["alternative"] if trial.is_alternative else plan)["steps"], servers, stopped, trial
+        )
+        if kept := folders.get(trial.kept):  # otherwise, a kept folder is among the false counts
+            trial.wrong_paths = sorted(set().union(*map(kept.find_differences, trees)))
+            (job.target / "trees.json").write_text(json.dumps({"kept": kept.znodes, "served": trees}))
         if trial.started:
             members = Cluster(job.scratch, [], servers=[servers[sid] for sid in stopped.members])
             collect_and_kill(members, job.target / "after", has_script=has_script)
-            report = request_report(job.target / "after.txt", "validate", job.target / "after")
+            report = ask(job.target / "after.txt", "validate", job.target / "after").report
             trial.final_status = report["status"]
             # Another status may outrank a divergence.
             trial.is_diverged = bool((report["replicas"] or {}).get("diverged")) or "diverged" in (
