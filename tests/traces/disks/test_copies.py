@@ -28,20 +28,34 @@ def list_disk_folders(root):
 
 
 @pytest.mark.parametrize(
-    ("name", "doubt"),
+    ("name", "doubts", "complete"),
     [
-        pytest.param("logs-in-backup", "unread folder", marks=pytest.mark.long),
-        pytest.param("set-aside-all", "later copy", marks=pytest.mark.long),
-        ("no-myid", "missing directory"),
+        pytest.param("logs-in-backup", {"lost quorum", "unread folder"}, "backup", marks=pytest.mark.long),
+        pytest.param("set-aside-all", {"later copy"}, "version-2.bak", marks=pytest.mark.long),
+        ("no-myid", {"missing directory"}, None),
     ],
+    ids=["logs-in-backup", "set-aside-all", "no-myid"],
 )
-def test_no_command_advises_the_start_that_lost_writes(name, doubt, recorded):
+def test_no_command_advises_the_start_that_lost_writes(name, doubts, complete, recorded):
     outcome, result = validate(recorded / name), check(recorded / name, release="3.9.5")
     assert (outcome.status, result.verdict, outcome.advice.changes_server) == ("outage", "incomplete", False)
-    assert {each.kind for each in result.restart.limitations} == {doubt}
+    assert {each.kind for each in result.restart.limitations} == doubts
     for plan in (outcome.advice.plan, result.plan):
-        choices = [(bool(each.folder), each.steps[-1].znode_count == 81) for each in plan.choices]
-        assert (plan.procedure, choices) == (None, [(True, True), (False, False)] * (name != "no-myid"))
+        assert (plan.procedure, plan.needs_choice) == (None, bool(complete))
+        names = [row.names for row in plan.inventory if row.znode_count == 81]
+        assert names == ([(f"2:{complete}", f"3:{complete}")] if complete else [])
+
+
+def test_a_copy_that_was_set_aside_can_be_kept(recorded):
+    result = check(recorded / "set-aside-all", release="3.9.5", keep="2:version-2.bak")
+    assert (result.verdict, result.plan.procedure.steps[-1].znode_count) == ("violated", 81)
+
+
+def test_logs_in_another_folder_can_be_kept_once_they_have_a_snapshot(recorded, tmp_path):
+    folder = shutil.copytree(recorded / "logs-in-backup", tmp_path / "r")
+    shutil.copytree(folder / "zk2/data/version-2", folder / "zk2/backup/version-2", dirs_exist_ok=True)
+    result = check(folder, release="3.9.5", keep="2:backup")
+    assert (result.verdict != "holds", result.plan.procedure.steps[-1].znode_count) == (True, 81)
 
 
 @pytest.mark.parametrize("is_ahead", [False, True])

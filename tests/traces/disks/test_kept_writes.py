@@ -183,10 +183,21 @@ def test_the_snapshot_of_a_snap_may_be_named_after_the_start_of_an_epoch():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["trunc-after-snap", "background-snapshot"])
-def test_the_advice_keeps_the_tree_without_the_write(name, recordings, copy_without):
+@pytest.mark.parametrize(
+    ("name", "kind", "path"),
+    [("trunc-after-snap", "omitted by an epoch", "/t"), ("background-snapshot", "other tree", "/a/b/t")],
+)
+def test_the_inventory_shows_the_tree_with_the_write(name, kind, path, recordings, copy_without):
     assert validate(recordings / name).advice.kind is AdviceKind.PRESERVE_DIVERGED_REPLICAS
-    assert [choice.source for choice in validate(copy_without(name, LOGS)).plan.choices] == [1, 3]
+    plan = validate(copy_without(name, LOGS)).plan
+    majority, odd = plan.inventory
+    assert (plan.procedure, plan.unverified.kind, majority.names, majority.defect) == (
+        None,
+        kind,
+        ("1", "2"),
+        None,
+    )
+    assert (odd.names, odd.defect, odd.extra.paths) == (("3",), "failed digest", (path,))
 
 
 @pytest.mark.slow

@@ -7,7 +7,13 @@ import pytest
 
 import zabcheck
 from tests.traces.replica_files import Leader, encode_multi
-from tests.traces.restart.test_search import check, lacks_only_layout, list_doubts
+from tests.traces.restart.test_search import (
+    check,
+    lacks_only_layout,
+    list_doubts,
+    summarize_copy,
+    summarize_question,
+)
 from tests.traces.rules.test_replicas import write_complete_disks
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.rule_engine import Validator
@@ -75,7 +81,12 @@ def test_no_copy_repairs_an_older_release(name, servers, recorded):
 @pytest.mark.slow
 def test_the_newer_release_recovers_the_changes_from_the_logs(recorded):
     assert lacks_only_layout(check(recorded / "mixed", release="3.9.5"))
-    assert check(recorded / "rolled-back", release="3.9.5").plan.procedure.source == 1
+    result = check(recorded / "rolled-back", release="3.9.5")
+    assert summarize_question(result) == ("failed digest", ["1", "2"])
+    recovered, damaged = result.plan.inventory
+    assert (damaged.names, damaged.missing.paths) == (("3",), JOBS)
+    procedure = check(recorded / "rolled-back", release="3.9.5", keep="1").plan.procedure
+    assert summarize_copy(procedure) == (1, (2, 3), recovered.znode_count)
 
 
 @pytest.mark.parametrize(("has_snapshot", "paths"), [(False, ("/b", "/c")), (True, ())])

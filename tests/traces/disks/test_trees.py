@@ -1,16 +1,18 @@
 """The compared tree is the one that ZooKeeper loads, and its faults reach the plan and the event file."""
 
+import shutil
 from pathlib import Path
 
 import pytest
 
 from tests.traces.replica_files import Leader, write_file
 from tests.traces.restart.ensembles import Server, write_ensemble
-from tests.traces.restart.test_search import check
+from tests.traces.restart.test_search import check, summarize_copy, summarize_question
 from tests.traces.rules.test_replicas import compare, create_nodes, write_complete_disks
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.results.advice import AdviceKind
+from zabcheck.traces.results.plan import Loss
 from zabcheck.traces.results.replicas import SkippedReplica, SkipReason
 from zabcheck.traces.results.restart import DiskKind
 
@@ -35,11 +37,20 @@ def test_compared_trees_have_the_size_that_zookeeper_loads(name, status, counts,
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("name", "source"), [("clickhouse-stopped", 1), ("restored", 3)])
-def test_the_plan_copies_a_complete_server(name, source, recorded):
-    plan = check(recorded / name, release="3.9.5").plan
-    procedure = plan.alternative or plan.procedure
-    assert (procedure.source, procedure.loss.path_count) == (source, 0)
+def test_the_plan_copies_a_complete_server(recorded):
+    plan = check(recorded / "restored", release="3.9.5").plan
+    assert (summarize_copy(plan.alternative)[0], plan.alternative.loss) == (3, Loss())
+
+
+@pytest.mark.slow
+def test_an_incomplete_server_is_replaced_once_a_complete_one_is_named(recorded):
+    result = check(folder := recorded / "clickhouse-stopped", release="3.9.5")
+    assert summarize_question(result) == ("other tree", ["1", "2", "3"])
+    complete, incomplete = result.plan.inventory
+    assert (incomplete.names, incomplete.missing.count, incomplete.extra.count) == (("2",), 6, 0)
+    kept = check(folder, release="3.9.5", keep="1")
+    source, replaced, count = summarize_copy(kept.plan.procedure)
+    assert (kept.verdict, source, 2 in replaced, count) == ("incomplete", 1, True, complete.znode_count)
 
 
 @pytest.mark.slow
@@ -54,20 +65,26 @@ def test_the_later_commits_of_an_incomplete_quorum_join_a_sound_snapshot(tmp_pat
         leader.write_snapshot(home, later[0])
         leader.write_log(home, later)
     assert validate(tmp_path).replicas.incomplete_servers == (2, 3)
-    procedure, wiped = check(tmp_path).plan.procedure, check(tmp_path, wipe=1).plan
-    assert (procedure.source, procedure.snapshot_source, procedure.loss.path_count) == (2, 1, 0)
-    assert procedure.steps[-1].znode_count == 10
-    assert wiped.procedure.steps[-1].znode_count == 10  # from the empty snapshot and all logs
+    assert summarize_question(check(tmp_path)) == ("failed digest", ["1", "2", "3"])
+    assert summarize_question(check(tmp_path, wipe=1)) == ("failed digest", ["2", "3"])
+    # No disk has both /a/lost and the later znodes, so the operator builds a folder.
+    built = shutil.copytree(tmp_path / "s1/version-2", tmp_path / "s1/version-2.built")
+    shutil.copy(tmp_path / f"s2/version-2/log.{later[0]:x}", built)
+    kept = check(tmp_path, keep="1:version-2.built")
+    assert (kept.verdict, kept.plan.procedure.steps[-1].znode_count) == ("incomplete", 10)
+    shutil.rmtree(built)
     for log in tmp_path.glob(f"s[23]/version-2/log.{zxids[0]:x}"):
         log.unlink()
-    wiped = check(tmp_path, wipe=1).plan
-    assert (wiped.procedure, wiped.choices, wiped.doubts[0].kind) == (None, (), "damaged tree")
+    assert summarize_question(check(tmp_path, wipe=1)) == ("failed digest", ["2", "3"])
 
 
 @pytest.mark.slow
-def test_a_server_with_a_discarded_write_is_the_last_choice(recorded):
-    plan = check(recorded / "background-snapshot", release="3.9.5").plan
-    assert (plan.procedure, [choice.source for choice in plan.choices]) == (None, [1, 3])
+def test_a_server_with_a_discarded_write_is_replaced_only_by_choice(recorded):
+    folder = recorded / "background-snapshot"
+    assert summarize_question(check(folder, release="3.9.5")) == ("other tree", ["1", "2", "3"])
+    kept = check(folder, release="3.9.5", keep="1")
+    assert [(each.kind, each.servers) for each in kept.restart.limitations] == [("other than kept", (3,))]
+    assert summarize_copy(kept.plan.procedure) == (1, (3,), 68)
 
 
 @pytest.mark.parametrize("has_digests", [True, False])
@@ -191,15 +208,20 @@ CHANGES = {
 def test_the_logs_outrank_the_digests_of_a_damaged_leader(change, damaged, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], damaged)
     outcome = validate(tmp_path)
-    assert outcome.replicas.incomplete_servers == outcome.plan.procedure.steps[1].servers == damaged
-    assert check(tmp_path, transactions=0).plan.procedure.source == 1
+    plan = outcome.plan
+    assert (outcome.status, outcome.replicas.incomplete_servers) == ("diverged", damaged)
+    assert (plan.procedure, plan.unverified.kind) == (None, "failed digest")
+    assert plan.inventory[-1].names == tuple(map(str, damaged))
+    kept = check(tmp_path, transactions=0, keep="1")
+    source, replaced, _ = summarize_copy(kept.plan.procedure)
+    assert (kept.verdict, source, {*replaced} >= {*damaged}) == ("incomplete", 1, True)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("change", CHANGES)
 def test_without_those_logs_both_trees_are_choices(change, tmp_path):
     write_damaged_leader(tmp_path, CHANGES[change], (3,), is_logged=False)
-    assert {choice.source for choice in check(tmp_path, transactions=0).plan.choices} == {1, 3}
+    assert summarize_question(check(tmp_path, transactions=0))[1] == ["1", "2", "3"]
 
 
 @pytest.mark.slow
@@ -216,9 +238,12 @@ def test_records_that_a_server_never_had_are_not_in_its_tree():
 
 
 @pytest.mark.slow
-def test_a_minority_with_the_last_copy_of_lost_writes_is_the_first_choice():
-    plan = check(BUGS.with_name("operators") / "full-disk-then-crash.tar.gz", release="3.9.5").plan
-    assert [choice.source for choice in plan.choices] == [2, 1]
+def test_the_inventory_shows_that_a_minority_has_the_last_copy_of_lost_writes():
+    result = check(BUGS.with_name("operators") / "full-disk-then-crash.tar.gz", release="3.9.5")
+    assert summarize_question(result) == ("other tree", ["1", "2", "3"])
+    majority, minority = result.plan.inventory
+    assert (majority.names, minority.names) == (("1", "3"), ("2",))
+    assert (minority.extra.count, minority.missing.count) == (69, 0)
 
 
 @pytest.mark.slow
@@ -235,7 +260,8 @@ def test_equal_trees_with_the_digests_of_a_replaced_leader(epoch, status, tmp_pa
         leader.write_log(home, zxids + later)
     result = check(tmp_path)
     assert (validate(tmp_path).status, result.verdict) == (status, "incomplete")
-    assert result.plan.procedure.search.has_leader_mismatch
+    assert summarize_question(result) == ("failed digest", ["1", "2", "3"])
+    assert [(row.names, row.defect) for row in result.plan.inventory] == [(("1", "2", "3"), "failed digest")]
 
 
 @pytest.mark.slow

@@ -26,3 +26,9 @@ def recoveries(tmp_path_factory):
 def recorded_choices(tmp_path_factory):
     """Likewise, the recordings in which the operator must choose."""
     return unpack("choices.tar.xz", tmp_path_factory.mktemp("restart"))
+
+
+@pytest.fixture(scope="session")
+def incidents(tmp_path_factory):
+    """Likewise, the incidents after which real servers had lost acknowledged writes."""
+    return unpack("unverified.tar.xz", tmp_path_factory.mktemp("restart"))

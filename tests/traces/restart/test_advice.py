@@ -77,7 +77,18 @@ def test_oracle_finds_the_loss_that_real_servers_had(ensembles):
 )
 def test_no_order_loses_a_write_after_the_steps(damage, ensembles, tmp_path, capsys):
     root = damage_copy(ensembles, tmp_path, damage)
-    assert_plan_keeps_everything(root, run(root, capsys)[2]["plan"])
+    document = run(root, capsys)[2]
+    if damage.count("wiped") == 2:
+        assert_asks_after_lost_quorum(document, name := str(damage.index("full-disk") + 1))
+        document = run(root, capsys, "--keep", name)[2]
+    assert_plan_keeps_everything(root, document["plan"])
+
+
+def assert_asks_after_lost_quorum(document, name):
+    """A commit may have been only on the lost disks, so even the one remaining folder must be named."""
+    plan = document["plan"]
+    assert (plan["unverified"]["kind"], [each["name"] for each in plan["choices"]]) == ("lost quorum", [name])
+    assert (plan["steps"], plan["alternative"], document["action"]["changes_server"]) == ([], None, False)
 
 
 def assert_plan_keeps_everything(root, plan):
@@ -91,11 +102,12 @@ def assert_plan_keeps_everything(root, plan):
         assert set().union(*map(read_zxids, hosts.glob("s?/version-2"))) >= known
         group = next(step["servers"] for step in procedure["steps"] if step["kind"] == "start")
         assert {len(list_lost(hosts, first)) for first in combinations(group, len(homes) // 2 + 1)} == {0}
-        assert (procedure["loss"]["text"], list(hosts.glob(f"*/version-2/{EMPTY_LOG}"))) == (None, [])
+        assert procedure["loss"]["text"] == (plan["kept"] and "every write that the kept folder lacks")
+        assert list(hosts.glob(f"*/version-2/{EMPTY_LOG}")) == []
 
 
-def run(folder, capsys):
-    return run_validate(folder, capsys, "--release", "3.8.0")
+def run(folder, capsys, *options):
+    return run_validate(folder, capsys, "--release", "3.8.0", *options)
 
 
 # By ensemble: the exit code, the changes before a start in any order, and a phrase of the warning.
@@ -104,11 +116,8 @@ ANSWERS = {
     "outage-full-disk": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-one-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
     "full-disk-restored": (4, ["move files", *COPY], "servers 1 and 2 first would lose 22"),
-    "full-disk-two-wiped": (4, ["move files", *COPY], "servers 1 and 2 first would lose 73"),
     "outage-one-wiped": (4, COPY, "servers 1 and 2 first would lose 22"),
     "one-wiped": (3, COPY, "servers 1 and 2 first would lose 22"),
-    "two-wiped": (3, COPY, "servers 1 and 2 first would lose 73"),
-    "one-to-three": (3, COPY, "servers 2 and 3 first would lose 32"),
     "five-one-wiped": (3, COPY, "servers 1, 2 and 3 first would lose 12"),
     "gap-restored": (3, COPY, "servers 1 and 2 first can leave server 1 with another"),
     "full-disk": (4, ["move files"], None),
@@ -138,6 +147,28 @@ def test_plans_a_start_order_and_a_copy_for_any_order(name, ensembles, tmp_path,
     else:
         assert (document["restart_warning"], "Warning:" in text) == (None, False)
     assert all(item["action"] == action for item in document["disruptions"] if item["is_ongoing"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "exit_code", "survivor", "changes", "warning"),
+    [
+        ("full-disk-two-wiped", 4, "3", ["move files", *COPY], "servers 1 and 2 first would lose 73"),
+        ("two-wiped", 3, "3", COPY, "servers 1 and 2 first would lose 73"),
+        ("one-to-three", 3, "1", COPY, "servers 2 and 3 first would lose 32"),
+    ],
+    ids=["full-disk-two-wiped", "two-wiped", "one-to-three"],
+)
+def test_the_survivor_of_a_lost_quorum_is_copied_once_it_is_named(
+    name, exit_code, survivor, changes, warning, ensembles, tmp_path, capsys
+):
+    status, _, document = run(root := shutil.copytree(ensembles / name, tmp_path / "copy"), capsys)
+    assert_asks_after_lost_quorum(document, survivor)
+    assert (status, warning in document["restart_warning"]) == (exit_code, True)
+    status, _, document = run(root, capsys, "--keep", survivor)
+    kinds = [step["kind"] for step in document["plan"]["steps"]]
+    assert (status, kinds) == (exit_code, ["back up", *changes, "start", "verify"])
+    assert_plan_keeps_everything(root, document["plan"])
 
 
 @pytest.mark.slow
@@ -198,8 +229,11 @@ def test_the_only_copy_is_repaired_before_it_is_copied(ensembles, tmp_path, caps
 @pytest.mark.slow
 def test_equal_zxids_with_different_data_leave_the_choice_to_the_operator(ensembles):
     advice = validate(ensembles / "reused-epoch-purged", "3.8.0").advice
-    assert (advice.kind, advice.plan.procedure, len(advice.plan.choices)) == (AdviceKind.CHOOSE_DATA, None, 2)
-    assert all(choice.loss.paths for choice in advice.plan.choices)
+    plan = advice.plan
+    assert (advice.kind, plan.procedure, plan.unverified.kind) == (AdviceKind.CHOOSE_DATA, None, "other tree")
+    majority, other = plan.inventory
+    assert (majority.names, other.names, len(plan.choices)) == (("1", "2"), ("3",), 3)
+    assert (other.extra.count, other.missing.count) == (30, 55)
 
 
 @pytest.mark.slow

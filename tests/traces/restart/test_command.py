@@ -140,7 +140,7 @@ def test_a_tail_that_some_orders_drop_has_steps_but_no_pass(tmp_path, capsys):
     servers = [Server(zxids(1, 4), 1), Server(zxids(1, 4), 1), Server(zxids(1, 5), 1)]
     status, text = run(capsys, write_ensemble(tmp_path / "r", servers))
     assert status == 3
-    assert "keeps every transaction that some server can load" in (text := " ".join(text.split()))
+    assert "keeps every transaction in the supplied files" in (text := " ".join(text.split()))
     assert "! 1 and 2 2 drops 0x100000005" in text
 
 

@@ -10,7 +10,7 @@ from tests.compatibility.plan_client import change_files
 from tests.traces.replica_files import write_file
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
 from tests.traces.restart.test_layouts import arrange
-from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.restart.test_search import ALL, SOME, check, summarize_question
 from zabcheck.reports.commands.plan import serialize_plan
 
 pytestmark = pytest.mark.slow
@@ -30,7 +30,7 @@ def homes(tmp_path):
 
 def request_steps(root, **options):
     plan = serialize_plan(check(root, transactions=0, **options).plan)
-    assert plan["loss"]["text"] is None
+    assert (plan["loss"]["text"] is None) == ("keep" not in options)
     return (plan["alternative"] or plan)["steps"]
 
 
@@ -85,7 +85,14 @@ def test_a_stop_between_two_renames(renames, view, homes, tmp_path):
         (homes[1] / each["path"]).rename(homes[1] / each["target"])
     if view == "collected":
         root = shutil.copytree(root, tmp_path / "view", ignore=shutil.ignore_patterns("version-2.*"))
-    finish(steps[2:] if view == "same plan" else request_steps(root), homes)
+    if view == "same plan":
+        finish(steps[2:], homes)
+    elif renames == 2:  # server 1 has no folder now, and server 2 never had data
+        kind, names = summarize_question(check(root, transactions=0))
+        assert (kind, "3" in names) == ("lost quorum", True)
+        finish(request_steps(root, keep="3"), homes)
+    else:
+        finish(request_steps(root), homes)
     assert all(
         any(file.read_bytes() == data for file in homes[1].glob(f"*/*.old*/{name}"))
         for (_, name), data in before.items()
@@ -106,8 +113,8 @@ def test_repeated_steps_keep_the_new_writes_of_a_standalone_server(has_folder, t
     home = write_ensemble(tmp_path, [Server(files={"snapshot.0": SNAPSHOT})], "dataDir=.\n") / "s1"
     write_file(backup := tmp_path.with_name(f"{tmp_path.name}-backup"), "snapshot.0", SNAPSHOT)
     write_file(backup, "log.1", encode_log(zxids(0, 3)))
-    plan = serialize_plan(check(tmp_path, restore={1: backup}).plan)
-    steps = next(iter(plan["choices"]), plan)["steps"]
+    assert summarize_question(check(tmp_path, restore={1: backup})) == ("lost quorum", ["1"])
+    steps = request_steps(tmp_path, restore={1: backup}, keep="1")
     if not has_folder:
         shutil.rmtree(home / "version-2")
     for step in steps:
@@ -149,13 +156,12 @@ def test_a_disk_that_is_not_the_recorded_one_is_not_replaced(change, homes, capf
     assert (read_disk(homes[1]), change in capfd.readouterr().err) == (before, True)
 
 
-@pytest.mark.parametrize("name", ["version-2", "version-2.bak"])
-def test_a_copy_of_whole_folders_passes_despite_stray_files(name, homes):
+@pytest.mark.parametrize(("name", "choice"), [("version-2", "3"), ("version-2.bak", "3:version-2.bak")])
+def test_a_copy_of_whole_folders_passes_despite_stray_files(name, choice, homes):
     for folder in [*homes[3].glob("*/version-2")]:
         (folder / "log.sha256").touch()
         folder.rename(folder.with_name(name))
-    plan = serialize_plan(check(homes[1].parent, transactions=0).plan)
-    _, copy, rename, *_ = (plan["alternative"] or plan["choices"][0])["steps"]
+    _, copy, rename, *_ = request_steps(homes[1].parent, keep=choice)
     for each in copy["operations"]:
         shutil.copytree(homes[3] / each["path"], homes[each["server"]] / each["target"])
     change_files(rename, homes)

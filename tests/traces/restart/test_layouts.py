@@ -91,4 +91,6 @@ def test_the_logs_of_a_backup_are_not_a_data_log_dir(tmp_path):
             root / f"zk-{sid}", root / f"zk-{sid}/backup", ignore=shutil.ignore_patterns("myid", "*.cfg")
         )
         shutil.rmtree(root / f"zk-{sid}/wal")
-    assert [doubt["kind"] for doubt in request_plan(root)["doubts"]] == ["unseen commits"]
+    plan = request_plan(root)
+    assert (plan["unverified"]["kind"], plan["unverified"]["servers"]) == ("lost quorum", (1, 2))
+    assert plan["steps"] == []

@@ -6,17 +6,11 @@ import subprocess
 import pytest
 
 from tests.traces.replica_files import Leader
-from tests.traces.restart.conftest import unpack
 from tests.traces.restart.ensembles import Server, format_config, write_ensemble, zxids
 from tests.traces.restart.test_search import ALL, SOME, check, list_doubts
 from zabcheck.reports.text.plan_commands import join_lines, list_file_checks
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture(scope="module")
-def incidents(tmp_path_factory):
-    return unpack("unverified.tar.xz", tmp_path_factory.mktemp("unverified"))
 
 
 @pytest.mark.parametrize(
@@ -28,8 +22,8 @@ def incidents(tmp_path_factory):
         ("hand-copied", "incomplete", ["unconfirmed folders"]),
         ("encrypted-backup", "incomplete", ["unread data"]),
         ("two-lost", "violated", ["lost quorum"]),
-        ("unmounted-logs", "violated", ["later log", "unseen commits"]),
-        ("last-log-deleted", "violated", []),
+        ("unmounted-logs", "violated", ["lost quorum"]),
+        ("last-log-deleted", "violated", ["lost quorum"]),
     ],
 )
 def test_no_incident_that_lost_acknowledged_writes_passes(name, verdict, kinds, incidents):

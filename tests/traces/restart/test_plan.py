@@ -11,9 +11,10 @@ import pytest
 
 from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import SNAPSHOT, Server, encode_log, format_config, write_ensemble, zxids
-from tests.traces.restart.test_search import ALL, SOME, check
+from tests.traces.restart.test_search import ALL, SOME, check, summarize_copy, summarize_question
 from zabcheck import validate
 from zabcheck.cli.main import main
+from zabcheck.traces.results.plan import Loss
 
 COPY = ("copy", "set aside")
 SCRIPT = Path(__file__).parents[3] / "docs/collect-recording.sh"
@@ -28,16 +29,16 @@ def list_doubts(plan):
     return [(doubt.kind, *doubt.servers) for doubt in plan.doubts]
 
 
-# The changes, the servers that start, and whether the steps are only a fallback.
+# The changes, the servers that start, and the folder that must be named first, if any.
 PLANS = {
-    "torn-alone": (("truncate",), [1], False),
-    "obs-only": (COPY, [1, 2, 3, 4], False),
-    "torn-two": (("truncate",), [1, 2, 3], False),
-    "new-hosts-epoch": (("move files",), [11, 12, 13], False),
-    "nolog-all": (COPY, [1, 2, 3], True),
-    "nolog-two": (COPY, [1, 2, 3], True),
-    "shrunk": ((), [1, 2, 3], False),
-    "grown-stale": ((), [1, 2, 3, 4, 5], False),
+    "torn-alone": (("truncate",), [1], None),
+    "obs-only": (COPY, [1, 2, 3, 4], "4"),
+    "torn-two": (("truncate",), [1, 2, 3], None),
+    "new-hosts-epoch": (("move files",), [11, 12, 13], None),
+    "nolog-all": (COPY, [1, 2, 3], "3"),
+    "nolog-two": (COPY, [1, 2, 3], "1"),
+    "shrunk": ((), [1, 2, 3], None),
+    "grown-stale": ((), [1, 2, 3, 4, 5], None),
 }
 
 
@@ -47,23 +48,28 @@ PLANS = {
 def test_both_commands_print_one_plan_that_fits_a_terminal(name, recoveries, tmp_path, capsys, monkeypatch):
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.chdir(recoveries)
-    plans, report = [], tmp_path / "r.json"
-    for command in (["validate", name], ["check", "restart", "--from", name]):
-        main([*command, "--json", str(report)])
-        plans.append(json.loads(report.read_text())["plan"])
-        # A script is pasted, and not read, so it counts as one line.
-        text = re.sub(r"sh -ec '[^']*'", "sh -ec", capsys.readouterr().out)
-        rows = [row for row in text.splitlines() if "r.json" not in row]
-        assert (
-            sum(1 if "sh -ec" in row else -(-len(row) // 80) or 1 for row in rows) <= 24 + 3 * PLANS[name][2]
-        )
-    assert plans[0] == plans[1]
-    steps = plans[0]["steps"] or plans[0]["choices"][0]["steps"]
-    assert (
-        tuple(step["kind"] for step in steps[1:-2]),
-        steps[-2]["servers"],
-        bool(plans[0]["doubts"]),
-    ) == PLANS[name]
+    (changes, started, folder), heights = PLANS[name], []
+
+    def request_plan(*options):
+        plans, report = [], tmp_path / "r.json"
+        for command in (["validate", name], ["check", "restart", "--from", name]):
+            main([*command, *options, "--json", str(report)])
+            plans.append(json.loads(report.read_text())["plan"])
+            # A script is pasted, and not read, so it counts as one line.
+            text = re.sub(r"sh -ec '[^']*'", "sh -ec", capsys.readouterr().out)
+            rows = [row for row in text.splitlines() if "r.json" not in row]
+            heights.append(sum(1 if "sh -ec" in row else -(-len(row) // 80) or 1 for row in rows))
+        assert plans[0] == plans[1]
+        return plans[0]
+
+    plan = request_plan()
+    if folder:
+        assert (plan["unverified"]["kind"], plan["steps"]) == ("lost quorum", [])
+        plan = request_plan("--keep", folder)
+    steps = plan["steps"]
+    assert tuple(step["kind"] for step in steps[1:-2]) == changes
+    assert (steps[-2]["servers"], plan["doubts"]) == (started, [])
+    assert max(heights) <= 24 + 3 * bool(folder)
 
 
 @pytest.mark.slow
@@ -114,7 +120,7 @@ def tear(history, *, is_fatal=True, following=()):
 def test_a_torn_disk_may_have_acknowledged_its_last_record(is_fatal, tmp_path):
     servers = [Server(ALL[:-1], 1), tear(ALL, is_fatal=is_fatal), Server(ALL, 1)]
     procedure = check(write_ensemble(tmp_path, servers)).plan.procedure
-    assert (procedure.start_order[0], procedure.loss.ranges, procedure.loss.torn) == ((1, 3), (), ())
+    assert (procedure.start_order[0], procedure.loss) == ((1, 3), Loss())
 
 
 @pytest.mark.slow
@@ -127,8 +133,12 @@ def test_a_plan_names_a_torn_record_even_if_the_server_would_skip_it(is_fatal, t
 @pytest.mark.slow
 def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
     damaged = tear(SOME, following=ALL[4:])
-    plan = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged])).plan
-    assert (list_doubts(plan), plan.choices) == ([("unseen commits", 2, 3)], ())
+    result = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged]))
+    assert summarize_question(result) == ("lost quorum", ["1"])
+    assert list_changes(check(tmp_path / "two", keep="1").plan.procedure) == [
+        ("copy", 2, 3),
+        ("set aside", 2, 3),
+    ]
     plan = check(write_ensemble(tmp_path / "one", [Server(ALL, 1), Server(ALL, 1), damaged])).plan
     assert list_changes(plan.procedure) == [("copy", 3), ("set aside", 3)]
 
@@ -139,29 +149,40 @@ STANDALONE = "dataDir=/data\ndataLogDir=/txn\n"
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("servers", "config", "sids"),
+    ("servers", "config", "unreadable", "names", "replaced"),
     [
-        ([NO_LOG], STANDALONE, (1,)),
-        ([Server(ALL, 1), NO_LOG, NO_LOG], None, (2, 3)),
-        ([Server(), Server(), Server(SOME[:2], 1), NO_LOG], format_config((1, 2, 3, 4), [4]), (4,)),
+        ([NO_LOG], STANDALONE, (1,), ["1"], ()),
+        ([Server(ALL, 1), NO_LOG, NO_LOG], None, (2, 3), ["1", "2", "3"], (1,)),
+        (
+            [Server(), Server(), Server(SOME[:2], 1), NO_LOG],
+            format_config((1, 2, 3, 4), [4]),
+            (1, 2),
+            ["3", "4"],
+            (1, 2, 3),
+        ),
     ],
     ids=["standalone", "quorum", "observer"],
 )
-def test_missing_logs_leave_only_a_fallback(servers, config, sids, tmp_path):
-    plan = check(write_ensemble(tmp_path, servers, config)).plan
-    assert list_doubts(plan) == [("unseen commits", *sids)]
-    assert plan.choices[0].loss.after == max(
-        each.snapshot_zxid or max(each.history, default=0) for each in servers
-    )
-    assert validate(tmp_path, "3.8.0").advice.plan.doubts == plan.doubts
+def test_missing_logs_leave_only_a_choice(servers, config, unreadable, names, replaced, tmp_path):
+    result = check(write_ensemble(tmp_path, servers, config))
+    plan = result.plan
+    assert (summarize_question(result), plan.unverified.servers) == (("lost quorum", names), unreadable)
+    assert (plan.inventory[-1].defect, plan.inventory[-1].last_zxid) == ("no log", NO_LOG.snapshot_zxid)
+    assert validate(tmp_path, "3.8.0").advice.plan.unverified == plan.unverified
+    procedure = check(tmp_path, keep=names[-1]).plan.procedure
+    assert list_changes(procedure) == [(kind, *replaced) for kind in COPY if replaced]
+    assert procedure.loss.is_choice
 
 
 @pytest.mark.slow
 def test_a_disk_with_a_later_epoch_than_all_readable_logs_is_not_replaced(tmp_path):
     later = zxids(2, 3)
     ahead = Server(ALL + later, 2, files={"log.200000001": b"damaged!" + encode_log(later)[8:]})
-    plan = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), ahead])).plan
-    assert list_doubts(plan) == [("unseen commits", 3)]
+    result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), ahead]))
+    assert (summarize_question(result), result.plan.unverified.servers) == (
+        ("unseen commits", ["1", "2"]),
+        (3,),
+    )
 
 
 @pytest.mark.parametrize(("first_logged", "status"), [(4, "inconclusive"), (1, "healthy")])
@@ -203,31 +224,33 @@ def test_servers_on_one_host_do_not_share_the_paths_of_one_configuration(tmp_pat
 def test_a_what_if_does_not_remove_a_doubt(tmp_path):
     folder = write_ensemble(tmp_path, [Server(ALL, 1), NO_LOG, NO_LOG])
     result = check(folder, restore={2: folder / "s1", 3: folder / "s1"})
-    assert (result.verdict, list_doubts(result.plan)) == ("incomplete", [("unseen commits", 2, 3)])
+    assert (result.verdict, summarize_question(result)) == ("incomplete", ("lost quorum", ["1", "2", "3"]))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("first", "is_choice"), [("/a", False), ("/other", True)])
-def test_znodes_tell_two_histories_apart_if_no_log_links_them(first, is_choice, tmp_path):
+@pytest.mark.parametrize(("first", "extra"), [("/a", ()), ("/other", ("/other",))])
+def test_znodes_tell_two_histories_apart_if_no_log_links_them(first, extra, tmp_path):
     folder = write_ensemble(tmp_path, [Server()] * 3)
     for sid, paths in ((1, [first, "/b"]), (3, ["/a", "/b", "/c", "/d", "/e"])):
         leader = Leader()
         created = [leader.commit(leader.create(path)) for path in paths]
         leader.write_snapshot(folder / f"s{sid}", created[-2])
         leader.write_log(folder / f"s{sid}", created[-1:])
-    plan = check(folder).plan
-    assert (plan.procedure is None, [choice.loss.paths for choice in plan.choices[:1]]) == (
-        is_choice,
-        [(first,)] * is_choice,
-    )
+    result = check(folder)
+    assert summarize_question(result) == ("hole", ["1", "3"])
+    row = result.plan.inventory[0]
+    assert (row.names, row.compared_with, row.extra.paths) == (("1",), "3", extra)
+    assert row.missing.paths == ("/a",) * len(extra) + ("/c", "/d", "/e")
 
 
 @pytest.mark.slow
 def test_a_backup_of_another_history_is_only_a_choice(tmp_path):
     folder = write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3)
     other = write_ensemble(tmp_path / "b", [Server(ALL, 1, files={"log.100000001": encode_log(ALL, cxid=9)})])
-    plan = check(folder, restore={1: other}).plan
-    assert (plan.procedure, [choice.loss.is_other_history for choice in plan.choices]) == (None, [True, True])
+    assert summarize_question(check(folder, restore={1: other})) == ("different data", ["1", "2", "3"])
+    kept = check(folder, restore={1: other}, keep="1")
+    assert kept.verdict == "incomplete"
+    assert list_changes(kept.plan.procedure) == [("restore", 1, 2, 3), ("set aside", 1, 2, 3)]
 
 
 @pytest.mark.slow
@@ -289,7 +312,7 @@ def test_a_retired_server_stays_stopped_but_its_data_counts(tmp_path):
     folder = write_ensemble(tmp_path, [Server(SOME, 1)] * 3 + [Server(ALL, 1)], format_config((1, 2, 3)))
     assert list_doubts(check(folder).plan) == [("differing server lists",)]
     procedure = check(folder, quorum=folder / "s1/zoo.cfg").plan.procedure
-    assert (procedure.source, procedure.steps[-2].servers) == (4, (1, 2, 3))
+    assert (summarize_copy(procedure)[:2], procedure.start_order) == ((4, (1, 2, 3)), ((1, 2, 3),))
 
 
 @pytest.mark.slow

@@ -30,6 +30,20 @@ def list_doubts(result):
     return [(doubt.kind, doubt.servers) for doubt in result.restart.limitations]
 
 
+def summarize_question(result):
+    """Return the failed condition and the names of the choices. Without ``--keep``, there is no pass and no step."""
+    plan = result.plan
+    assert (result.verdict != "holds", plan.procedures, plan.doubts) == (True, (), ())
+    assert plan.unverified in result.restart.limitations
+    return plan.unverified.kind, [choice.name for choice in plan.choices]
+
+
+def summarize_copy(procedure):
+    """Return the server that supplies the data, those that get it, and the number of znodes that all then have."""
+    (copy,) = (step for step in procedure.steps if step.kind == "copy")
+    return copy.source, copy.servers, procedure.steps[-1].znode_count
+
+
 def lacks_only_layout(result):
     """Return whether the result would be a pass if the folders were at the paths of zoo.cfg."""
     kinds = [doubt.kind for doubt in result.restart.limitations]
@@ -91,14 +105,20 @@ def test_a_loss_has_its_real_zxids_and_a_later_epoch_strands_its_server(ensemble
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["reused-epoch-short", "reused-epoch-long", "reused-epoch-purged"])
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [
+        ("reused-epoch-short", "different data"),
+        ("reused-epoch-long", "different data"),
+        ("reused-epoch-purged", "other tree"),
+    ],
+)
 def test_equal_zxids_with_different_data_are_inconclusive_and_a_wipe_of_one_history_is_no_pass(
-    name, ensembles
+    name, kind, ensembles
 ):
-    assert [kind for kind, _ in list_doubts(check(ensembles / name))] == ["different data"]
-    wiped = check(ensembles / name, wipe=3)
-    assert wiped.verdict != "holds"
-    assert [doubt.kind for doubt in wiped.restart.limitations] == ["replaced history"]
+    result, wiped = check(ensembles / name), check(ensembles / name, wipe=3)
+    assert (result.verdict, summarize_question(result)) == ("incomplete", (kind, ["1", "2", "3"]))
+    assert summarize_question(wiped) == (kind, ["1", "2"])
     assert len(wiped.restart.orders) == 3
 
 
@@ -107,7 +127,8 @@ def test_one_different_record_in_the_middle_of_a_log_is_found(tmp_path):
     records = [encode_log([zxid], cxid=3 + (zxid == ALL[5]))[16:].rstrip(b"\0") for zxid in ALL]
     odd = Server(ALL, 1, files={"log.100000001": encode_log([])[:16] + b"".join(records)})
     result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), odd]))
-    assert result.reason == "the disks differ in transaction 0x100000006 (servers 1 and 3)"
+    assert summarize_question(result) == ("different data", ["1", "2", "3"])
+    assert result.reason == "the logs of servers 1 and 3 differ in transaction 0x100000006"
 
 
 HARM = {
@@ -139,7 +160,7 @@ def test_harm(name, tmp_path):
     assert (result.verdict, list_harmful(result)) == ("violated" if harmful else "incomplete", harmful)
     assert not result.restart.orders[0].is_harmful
     if "never established" in name:
-        assert [choice.source for choice in result.plan.choices] == [3, 1]
+        assert summarize_question(result) == ("omitted by an epoch", ["1", "3"])
     else:
         first = result.plan.procedure.start_order[0]
         assert (first, result.plan.changes_files) == ((1, 2, 3) if "discarded" in name else (1, 3), False)
@@ -159,9 +180,7 @@ def test_a_later_epoch_of_wiped_servers_does_not_discard_commits(history, tmp_pa
 def test_a_history_that_no_log_links_to_the_others_does_not_pass(tmp_path):
     purged = Server(zxids(3, 9), 3, 3 << 32 | 5, zxids(3, 9, 4), files={"snapshot.0": None})
     result = check(write_ensemble(tmp_path, [purged, purged, Server(ALL, 1)]))
-    assert result.verdict == "incomplete"
-    assert "the history of server 3 is that of the others, which no log shows" in result.assumptions
-    assert result.plan.procedure.search.uncompared == (3,)
+    assert (result.verdict, summarize_question(result)) == ("incomplete", ("hole", ["1", "2", "3"]))
 
 
 @pytest.mark.slow
@@ -209,7 +228,7 @@ def test_a_disk_that_is_older_than_its_log_shows_is_no_witness(ensembles, tmp_pa
 @pytest.mark.usefixtures("without_sessions")
 def test_no_pass_drops_transactions_beside_a_loss_in_the_logs():
     recording = Path(__file__).parents[2] / "data/operators/grown-lagging-first.tar.gz"
-    assert list_doubts(check(recording, release="3.9.5")) == [("earlier loss", ())]
+    assert summarize_question(check(recording, release="3.9.5")) == ("omitted by an epoch", [*"12345"])
 
 
 @pytest.mark.slow
@@ -280,8 +299,9 @@ def test_records_that_a_server_ignores_may_be_commits(tmp_path):
     data = encode_log(ALL[4:])
     files = {"log.100000001": encode_log(SOME), "log.100000005": data[:16] + bytes(20) + data[36:]}
     folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1, files=files)])
-    assert list_doubts(check(folder)) == [("unseen commits", (3,))]
-    assert check(folder, wipe=3).restart.limitations == check(folder).restart.limitations
+    assert list_doubts(result := check(folder)) == [("lost quorum", (2, 3))]
+    assert summarize_question(result) == ("lost quorum", ["1"])
+    assert check(folder, wipe=3).restart.limitations == result.restart.limitations
 
 
 @pytest.mark.slow
@@ -309,8 +329,10 @@ def test_the_plan_has_the_steps_of_a_what_if_unless_they_lose_data(ensembles):
         ("set aside", (1,)),
     ]
     assert list_steps("one-wiped", first="1,3") == [("start", (1, 3)), ("start", (2,))]
-    plan = check(ensembles / "one-wiped", wipe=3).plan
-    assert (plan.procedure, [choice.loss.path_count for choice in plan.choices]) == (None, [20])
+    wiped = check(ensembles / "one-wiped", wipe=3)
+    assert summarize_question(wiped) == ("no whole disk", ["1"])
+    removed = wiped.plan.inventory[-1]
+    assert (removed.names, removed.compared_with, removed.extra.count) == (("3 (as found)",), "1", 20)
     chosen = check(ensembles / "one-wiped", first="1,2")
     assert (chosen.restart.recommended, chosen.plan.procedure, chosen.plan.choices) == (None, None, ())
 
@@ -360,7 +382,7 @@ def test_if_every_order_does_harm_the_one_that_keeps_the_commits_is_first(tmp_pa
     ]
     result = check(write_ensemble(tmp_path / "other", HARM["an empty disk"][0]), down=3)
     assert result.restart.recommended.is_harmful
-    assert result.plan.procedure.source == 3
+    assert summarize_copy(result.plan.procedure)[:2] == (3, (1, 2))
 
 
 @pytest.mark.slow
@@ -403,8 +425,8 @@ def test_a_myid_in_an_incomplete_archive_is_not_an_empty_directory(tmp_path):
 @pytest.mark.parametrize(
     ("servers", "scope", "doubt"),
     [
-        ([Server(ALL, 1), Server(), None], {"down": 3}, ("unseen commits", (3,))),
-        ([Server(ALL, 1, ALL[-1], [])] * 3, {}, ("unseen commits", (1, 2, 3))),
+        ([Server(ALL, 1), Server(), None], {"down": 3}, ("lost quorum", (2, 3))),
+        ([Server(ALL, 1, ALL[-1], [])] * 3, {}, ("lost quorum", (1, 2, 3))),
         (
             [Server(ALL, 1), Server(ALL, 1), Server(ALL, 1, files={"log.10000000a": b""})],
             {},

@@ -232,9 +232,10 @@ def test_the_recorded_voters_decide_what_was_committed(tmp_path, given):
     for sid in (2, 3):
         shutil.rmtree(folder / f"s{sid}")
     given.write_text(format_config((1,), extra="standaloneEnabled=false\n"))
-    assert list_doubts(check(folder, quorum=given)) == [
+    # Once its zoo.cfg is corrected, no file shows that server 1 has had peers.
+    assert sorted(list_doubts(check(folder, quorum=given))) == [
+        ("lost quorum", (2, 3, 4, 5)),
         ("other server list", (1,)),
-        ("unseen commits", (2, 3, 4, 5)),
     ]
 
 
