@@ -182,8 +182,7 @@ def test_a_disk_that_skips_an_epoch_is_not_copied_over_purged_ones(has_discarded
     third = [leader.commit((-1, bytes(4))) for _ in range(2)]
     write_parts(tmp_path, leader, *[(third[0], third)] * 2, (0, first[: 1 + has_discarded], third))
     assert ask(tmp_path) == (name_mismatch(has_digests), ["1 2"])
-    kept = keep(tmp_path, "1")
-    assert (kept.verdict != "holds", kept.tree) == (True, get_data(leader.tree))
+    assert keep(tmp_path, "1")[:2] == ("incomplete", get_data(leader.tree))
 
 
 @pytest.mark.parametrize("is_idle", [True, False])
@@ -199,8 +198,7 @@ def test_no_diff_comes_from_a_log_that_skips_an_epoch(is_idle, tmp_path):
     set_epochs(tmp_path, 1, 3, 3)
     assert ask(tmp_path) == ("later file" if is_idle else "other tree", ["1", "2 3"])
     kept = keep(tmp_path, "2")
-    assert (kept.tree["/a"], 1 in kept.replaced) == (b"acknowledged", True)
-    assert is_idle or kept.verdict != "holds"
+    assert (kept.verdict, kept.tree["/a"], 1 in kept.replaced) == ("violated", b"acknowledged", True)
 
 
 @pytest.mark.parametrize("write", ["create", "set"])
