@@ -6,17 +6,18 @@ from random import Random
 
 import pytest
 
-from tests.traces.restart.drawn.ensemble import Ensemble, Txn
+from tests.traces.restart.drawn.choices import KeptFolder, check_question
+from tests.traces.restart.drawn.ensemble import Disk, Ensemble, Txn
 from tests.traces.restart.drawn.generator import start
+from tests.traces.restart.drawn.inventory import check_inventory
 from tests.traces.restart.drawn.loader import load_disks
-from tests.traces.restart.drawn.loss_lines import LossLines
-from tests.traces.restart.drawn.oracle import Oracle
+from tests.traces.restart.drawn.one_history import must_get_steps
+from tests.traces.restart.drawn.oracle import Oracle, check_files
 from tests.traces.restart.drawn.trial import Trial
 from tests.traces.restart.drawn.writer import BACKUP, Writer
 
 TAIL = Txn(1, 0x100000002)
-NO_WRITES = {"count": 0, "is_count_exact": True, "first_time": None, "last_time": None}
-NO_WRITES |= {"paths": [], "other_paths": []}
+NO_PATHS = {"count": 0, "paths": []}
 # Seeds that have found faults.
 WITH_FEATURES = (50024, 50040, 50048, 50090, 50096, 50117, 50119, 50138, 51106, 51132, 51146)
 WITH_FEATURES += (60028, 60034, 60083, 60105, 60115, 60341, 61021, 61032, 61132, 61137, 61314)
@@ -84,6 +85,11 @@ def judge(oracle, order, count):
     return list_kinds([*oracle.check_service(disks, steps), *oracle.check_plan(disks, steps)])
 
 
+def judge_choice(oracle, name, order):
+    disks = load_disks(oracle.truth, oracle.recording)
+    return list_kinds(KeptFolder(oracle, name).check_steps(disks, list_steps(order, None)))
+
+
 @pytest.mark.parametrize(
     ("order", "count", "kinds"),
     [
@@ -107,7 +113,7 @@ def test_oracle_accepts_no_plan_for_an_omitted_tail(truth, tmp_path):
     start(truth, [1, 2])
     oracle = write(truth, tmp_path)
     assert judge(oracle, [[1, 2, 3]], 6) == {"loss without a choice"}
-    assert list_kinds(oracle.check_choice(oracle.disks, list_steps([[1, 2, 3]], 6))) == {"left to a TRUNC"}
+    assert judge_choice(oracle, "1", [[1, 2, 3]]) == {"left to a TRUNC"}
     for name in ("s1", "s2"):
         shutil.copytree(tmp_path / "s3/data", tmp_path / name / "data", dirs_exist_ok=True)
     assert judge(oracle, [[1, 2, 3]], 7) == {"revival without a choice", "reused epoch"}
@@ -121,69 +127,155 @@ def test_oracle_ignores_a_tail_that_a_snap_has_superseded(truth, tmp_path):
     assert TAIL in oracle.logged - oracle.supplied
 
 
-def test_oracle_demands_a_choice_for_each_history_and_no_other(truth, tmp_path):
-    kept = [truth.histories[truth.disks[sid].last] for sid in (1, 3)]
-    assert list_kinds(write(truth, tmp_path / "lagging").check_choices(kept)) == {"needless choice"}
-    start(truth, [1, 2])
-    oracle = write(truth, tmp_path / "omitted")
-    assert not list_kinds(oracle.check_choices(kept))
-    for each in kept:
-        assert list_kinds(oracle.check_choices([each])) == {"missing choice"}
-
-
-def test_oracle_rejects_a_pass_if_a_plain_start_loses_chosen_writes(truth, tmp_path):
-    oracle = write(truth, tmp_path)
-    assert not list_kinds(oracle.check_pass(truth.histories[TAIL]))
+def test_oracle_demands_an_acknowledged_write_that_no_server_loads(truth, tmp_path):
+    leader = truth.disks[start(truth, [1, 2])[0]]
+    leader.append(truth.propose(leader))
+    truth.send_snapshot(3, leader)
+    oracle = write(truth, tmp_path / "proposed")
+    count = oracle.disks[3].znode_count
+    assert not judge(oracle, [[1, 2, 3]], count)
+    assert not list_kinds(oracle.check_plain_pass())
     truth.acknowledged.add(TAIL)
-    assert list_kinds(oracle.check_pass(truth.histories[TAIL]))
+    oracle = write(truth, tmp_path / "acknowledged")
+    assert judge(oracle, [[1, 2, 3]], count) == {"loss without a choice"}
+    assert list_kinds(oracle.check_plain_pass()) == {"pass although a plain start drops writes"}
+
+
+def test_oracle_demands_steps_only_for_an_undamaged_history(truth, tmp_path):
+    assert must_get_steps(write(truth, tmp_path / "lagging"))
+    truth.disks[1] = Disk()
+    assert must_get_steps(write(truth, tmp_path / "lost"))
+    truth.disks[2].take_snapshot(is_wrong=True)
+    assert not must_get_steps(write(truth, tmp_path / "wrong"))
+    truth.disks[2] = Disk()
+    assert not must_get_steps(write(truth, tmp_path / "lost quorum"))
+
+
+def test_oracle_demands_no_steps_for_an_omitted_tail(truth, tmp_path):
+    start(truth, [1, 2])
+    assert not must_get_steps(write(truth, tmp_path))
 
 
 @pytest.mark.parametrize(
-    ("keys", "value", "kinds"),
+    ("name", "order", "kinds"),
     [
-        (["served_last"], True, set()),
-        (["znode_count"], 7, {"false znode_count"}),
-        (["ignored_copies"], [], {"unnamed copy"}),
-        (["loss", "ranges"], [], {"unnamed loss"}),
-        (["loss", "given_up"], NO_WRITES, {"false given_up count"}),
-        (["loss", "given_up"], NO_WRITES | {"is_count_exact": False}, set()),
-        (["loss", "given_up", "count"], 2, {"false given_up count"}),
-        (["loss", "given_up", "first_time"], 0, {"false given_up times"}),
-        (["loss", "given_up", "paths"], ["/victim"], {"false given_up path"}),
-        (["loss", "given_up", "other_paths"], ["/victim"], {"false given_up path"}),
-        (["loss", "brought_back", "count"], 1, {"false brought_back count"}),
+        ("3", [[2, 3], [1]], set()),
+        ("3", [[1, 2, 3]], {"other tree", "left to a TRUNC", "loss of kept transactions"}),
+        ("1", [[2, 3], [1]], {"other tree"}),
     ],
 )
-def test_oracle_rejects_a_false_line_of_a_choice(truth, tmp_path, keys, value, kinds):
+def test_oracle_demands_the_kept_tree_in_each_permitted_order(truth, tmp_path, name, order, kinds):
+    assert judge_choice(write(truth, tmp_path), name, order) == kinds
+
+
+def test_oracle_demands_the_kept_tree_of_a_follower(truth, tmp_path):
+    truth.disks[1].take_snapshot(is_wrong=True)
+    assert judge_choice(write(truth, tmp_path), "3", [[2, 3], [1]]) == {"other tree"}
+
+
+def test_oracle_rejects_a_pass_unless_each_plain_start_gives_the_kept_tree(truth, tmp_path):
+    other_tree = {"pass although a plain start gives another tree"}
+    oracle = write(truth, tmp_path / "lagging")
+    assert [list_kinds(KeptFolder(oracle, name).check_pass()) for name in "13"] == [other_tree, other_tree]
+    truth.disks[2].append(TAIL)
+    oracle = write(truth, tmp_path / "quorum")
+    assert [list_kinds(KeptFolder(oracle, name).check_pass()) for name in "13"] == [other_tree, set()]
+
+
+def test_oracle_accepts_a_moved_file_but_no_deleted_one(truth, tmp_path):
+    write(truth, before := tmp_path / "before")
+    after = shutil.copytree(before, tmp_path / "after")
+    moved = (after / "s3/data/version-2").rename(after / "s3/data/version-2.old")
+    assert not list_kinds(check_files(before, after))
+    shutil.copy(after / "s1/data/version-2/log.100000001", moved)
+    assert list_kinds(check_files(before, after)) == {"deleted file"}
+
+
+@pytest.fixture
+def restored(truth, tmp_path):
+    """The oracle of three equal disks. Only a copy on server 3 has TAIL."""
     truth.copies[3][BACKUP], truth.disks[3] = truth.disks[3], deepcopy(truth.disks[2])
-    start(truth, [1, 2, 3])
-    oracle, time = write(truth, tmp_path), truth.times[TAIL]
-    writes = NO_WRITES | {"count": 1, "first_time": time, "last_time": time, "paths": [truth.paths[TAIL]]}
-    loss = {
-        "ranges": [{"first": hex(TAIL.zxid), "last": hex(TAIL.zxid)}],
-        "after": None,
-        "is_other_history": False,
-    }
-    part = choice = {
-        "steps": list_steps([[1, 2, 3]], 6),
-        "ignored_copies": [f"s3/data/{BACKUP}"],
-        "loss": loss | {"given_up": writes, "brought_back": dict(NO_WRITES)},
-    }
-    for key in keys[:-1]:
-        part = part[key]
-    part[keys[-1]] = value
-    assert list_kinds(LossLines(oracle, choice, oracle.disks[1]).check()) == kinds
+    return write(truth, tmp_path)
 
 
-def test_oracle_rejects_a_choice_that_hides_a_revival(truth, tmp_path):
-    start(truth, [1, 2])
-    oracle = write(truth, tmp_path)
-    loss = {
-        "ranges": [],
-        "after": None,
-        "is_other_history": False,
-        "given_up": NO_WRITES,
-        "brought_back": NO_WRITES,
+@pytest.mark.parametrize(
+    ("changes", "kinds"),
+    [
+        ({}, set()),
+        ({"needs_choice": False}, {"open choice"}),
+        ({"unverified": None}, {"open choice"}),
+        ({"steps": list_steps([[1, 2, 3]], 6)}, {"open choice"}),
+        ({"doubts": [{"kind": "no data"}]}, {"missing choice"}),
+        ({"choices": [{"name": name, "znode_count": 6} for name in "123"]}, {"missing choice"}),
+        ({"choices": [{"name": "1", "znode_count": 7}]}, {"false choice", "missing choice"}),
+        ({"choices": [{"name": "3+1", "znode_count": 7}]}, {"false choice", "missing choice"}),
+    ],
+)
+def test_oracle_rejects_a_spoiled_question(restored, changes, kinds):
+    counts = {"1": 6, "2": 6, "3": 6, f"3:{BACKUP}": 7}
+    plan = {"needs_choice": True, "unverified": {"kind": "no whole disk"}, "steps": [], "alternative": None}
+    plan |= {
+        "doubts": [],
+        "choices": [{"name": name, "znode_count": count} for name, count in counts.items()],
     }
-    faults = LossLines(oracle, {"served_last": True, "loss": loss}, oracle.disks[3]).check()
-    assert list_kinds(faults) == {"false brought_back count", "false served_last"}
+    assert list_kinds(check_question(restored, plan | changes)) == kinds
+
+
+@pytest.mark.parametrize(
+    ("name", "changes", "kinds"),
+    [
+        ("1", {}, set()),
+        ("1", {"steps": []}, {"no steps"}),
+        ("1", {"ignored_copies": []}, {"unnamed copy"}),
+        (f"3:{BACKUP}", {}, {"false ignored_copies"}),
+    ],
+)
+def test_oracle_rejects_a_spoiled_answer_to_keep(restored, name, changes, kinds):
+    plan = {"needs_choice": False, "kept": name, "steps": list_steps([[1, 2, 3]], 6), "doubts": []}
+    plan["ignored_copies"] = [f"s3/data/{BACKUP}"]
+    assert list_kinds(KeptFolder(restored, name).check_answer(plan | changes)) == kinds
+
+
+@pytest.fixture
+def rows(truth):
+    """The true inventory of `restored`."""
+
+    def make_row(names, txn, count):
+        row = {"names": names, "current_epoch": 1, "last_zxid": hex(txn.zxid), "time": truth.times[txn]}
+        row |= {"znode_count": count, "defect": None, "compared_with": None}
+        return row | dict.fromkeys(("extra", "missing", "changed"), NO_PATHS)
+
+    differences = {
+        "extra": {"count": 1, "paths": [truth.paths[TAIL]]},
+        "changed": {"count": 1, "paths": ["/"]},
+    }
+    copy = make_row([f"3:{BACKUP}"], TAIL, 7) | differences | {"compared_with": "1"}
+    return [make_row(["1", "2", "3"], TAIL.advance(-1), 6), copy]
+
+
+@pytest.mark.parametrize(
+    ("changes", "kinds"),
+    [
+        ({}, set()),
+        ({"names": []}, {"false inventory"}),
+        ({"current_epoch": 2}, {"false current_epoch"}),
+        ({"last_zxid": "0x100000001"}, {"false last_zxid"}),
+        ({"time": 1}, {"false time"}),
+        ({"time": None}, {"false time"}),
+        ({"znode_count": 6}, {"false znode_count"}),
+        ({"extra": NO_PATHS}, {"false extra paths"}),
+        ({"missing": {"count": 1, "paths": ["/victim"]}}, {"false missing paths"}),
+        ({"changed": {"count": 1, "paths": ["/victim"]}}, {"false changed paths"}),
+        ({"compared_with": None, "extra": NO_PATHS, "changed": NO_PATHS}, {"uncompared rows"}),
+    ],
+)
+def test_oracle_rejects_a_false_fact_of_the_inventory(restored, rows, changes, kinds):
+    assert list_kinds(check_inventory(restored, [rows[0], rows[1] | changes])) == kinds
+
+
+def test_oracle_demands_that_only_equal_folders_share_a_row(restored, rows):
+    disks, copy = rows
+    split = [disks | {"names": ["1", "2"]}, disks | {"names": ["3"]}, copy]
+    assert "separate rows" in list_kinds(check_inventory(restored, split))
+    joined = [disks | {"names": disks["names"] + copy["names"]}]
+    assert "shared row" in list_kinds(check_inventory(restored, joined))

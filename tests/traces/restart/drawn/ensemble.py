@@ -83,6 +83,7 @@ class Ensemble:
         self.epochs, self.backups, self.events = [], [], sorted(features)
         self.copies = {sid: {} for sid in self.disks}  # by the name of the folder
         self.acknowledged = set()
+        self.with_wrong_digest = set()  # the transactions of a leader with a wrong tree
         # By transaction:
         self.histories = {ORIGIN: frozenset()}  # the transactions up to it
         self.trees = {ORIGIN: self.writer.trees[0]}  # the right tree after it
@@ -116,6 +117,8 @@ class Ensemble:
         txn = Txn(len(self.epochs), writer.commit(operation, session))
         self.trees[txn], self.histories[txn] = writer.tree | lacking, self.histories[leader.last] | {txn}
         self.records[txn], self.times[txn] = writer.records[txn.zxid], writer.time
+        if lacking and writer.has_digests:
+            self.with_wrong_digest.add(txn)
         if path:
             self.paths[txn] = path
         return txn

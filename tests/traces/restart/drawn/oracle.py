@@ -1,10 +1,10 @@
 """Compares the result of a plan with the supplied files. Each fault is a text of the form "kind: detail"."""
 
-from itertools import combinations, pairwise
+from itertools import combinations
 
+from tests.real.diagnosis.disk import read_log
 from tests.traces.restart.drawn.ensemble import ORIGIN, VICTIM
-from tests.traces.restart.drawn.loader import load_copies, load_disks, replay
-from tests.traces.restart.drawn.writer import MAX_LAG
+from tests.traces.restart.drawn.loader import load_copies, load_disks, load_rejoined, replay
 
 
 def report(kind, txns):
@@ -26,24 +26,42 @@ def elect(disks, steps):
     return list_leaders(disks, next(step["servers"] for step in steps if step["kind"] == "start"))
 
 
+def read_data_files(home):
+    """Return a server's files, wherever they are. A step may raise acceptedEpoch, and cut off a torn record."""
+    paths = [path for path in home.glob("**/*") if path.is_file() and ".new" not in path.parent.name]
+    return {
+        (path.name, tuple(read_log(path.read_bytes())) if path.stem == "log" else path.read_bytes())
+        for path in paths
+        if path.name != "acceptedEpoch"
+    }
+
+
+def check_files(before, after):
+    for home in sorted(before.iterdir()):
+        if deleted := read_data_files(home) - read_data_files(after / home.name):
+            yield f"deleted file: {min(name for name, _ in deleted)} of {home.name}"
+
+
 class Oracle:
     """Demands only what the files of a recording show, because a planner has nothing else.
 
-    The rule: if one history has every supplied transaction, and no later epoch omits any of them, the plan
-    keeps that history. Otherwise the operator chooses.
+    The rule: a plan that the operator has not chosen keeps every supplied transaction, and none that a later
+    epoch omits.
     """
 
     def __init__(self, truth, recording):
         self.truth, self.recording = truth, recording
-        self.disks, self.copies = load_disks(truth, recording), list(load_copies(truth, recording))
-        self.images = images = [*self.disks.values(), *self.copies]
+        self.disks, self.copies = load_disks(truth, recording), load_copies(truth, recording)
+        self.folders = {str(sid): disk for sid, disk in self.disks.items()} | self.copies
+        self.images = images = [*self.folders.values(), *load_rejoined(truth, recording)]
         self.epoch = max(each.epoch for each in images)
         # A server that has lost the snapshot of a SNAP loads the records that it superseded, which do not count.
         self.supplied = unite(each.loaded & each.history for each in images)
         self.on_disks = unite(each.loaded for each in self.disks.values())
         self.logged = unite(each.logged for each in images)
-        # A damaged epoch file may hide a later epoch, whose history is then unknown.
-        self.may_hide_epoch = any(each.has_damaged_epoch for each in images)
+        # An acknowledged write counts even if only a file that no server loads has it.
+        in_snapshots = unite(truth.histories[txn] for each in images for txn in each.trees)
+        self.wanted = self.supplied | (truth.acknowledged & (self.logged | in_snapshots))
         # An epoch that no quorum has joined discards nothing, but only a later epoch can show that.
         self.discarded = unite(
             self.list_omitted(each)
@@ -86,23 +104,11 @@ class Oracle:
         missed = image.history - image.loaded
         return bool(missed) and not missed & self.logged and right.items() < image.tree.items()
 
-    def may_have_deleted_victim(self, image):
-        """Unless its own logs link its epochs, the other disks may have lost a log that deleted VICTIM."""
-        history = sorted(image.history, key=lambda txn: txn.zxid)
-        links = ({before, after} for before, after in pairwise(history) if before.epoch < after.epoch)
-        lacks_only_victim = set(self.truth.trees[image.head]) ^ set(image.tree) == {VICTIM}
-        return lacks_only_victim and not all(link <= image.logged for link in links)
-
-    def may_have_lost_delete_log(self, image):
-        """Without digests, only a later log shows that a snapshot was not fuzzy enough to have a delete of VICTIM."""
-        is_end_unknown = not self.truth.writer.has_digests and image.last_log <= image.base
-        return is_end_unknown and VICTIM in self.truth.trees[image.head].keys() - image.tree.keys()
-
     def is_completed(self, disk, elections):
         """Return whether each leader's DIFF gives the right tree, as it does if a snapshot is ahead of its log."""
         for leader, _ in elections:
-            diff = (record for zxid, record in sorted(leader.records.items()) if zxid > disk.last)
-            if not self.is_sound(leader) or replay(disk.tree, diff) != leader.tree:
+            diff = leader.list_records(disk.last, leader.last)
+            if not self.is_sound(leader) or replay(disk.znodes, diff) != leader.znodes:
                 return False
         return True
 
@@ -110,33 +116,19 @@ class Oracle:
         histories = [leader.history for leader, _ in elect(disks, steps)]
         return frozenset.intersection(*histories or [frozenset()])
 
-    def list_later_trees(self, image):
-        """Return the right trees from the end of an image to the last write that can have entered its snapshot."""
-        return [tree for lag in range(MAX_LAG + 1) if (tree := self.truth.trees.get(image.head.advance(lag)))]
+    def list_plain_leaders(self):
+        """Return the possible leaders of a start without the steps."""
+        starting = [sid for sid, each in self.disks.items() if each.can_start]
+        return [leader for leader, _ in list_leaders(self.disks, starting)]
 
-    def is_partial(self, image):
-        """Return whether each znode is as in one of `list_later_trees`."""
-        trees = [{path: node.data for path, node in tree.items()} for tree in self.list_later_trees(image)]
-        paths = set(image.tree).union(*trees)
-        return all(image.tree.get(path) in [tree.get(path) for tree in trees] for path in paths)
-
-    def check_service(self, disks, steps, *, may_be_partial=False, given_up=()):
-        """Yield the faults that no choice excuses. ``disks`` are those after the steps.
-
-        A fallback ``may_be_partial``: it says that it keeps only a part of the writes that no log has.
-        ``given_up`` are the paths that a choice names.
-        """
+    def check_service(self, disks, steps):
+        """Yield the faults that no choice excuses. ``disks`` are those after the steps."""
         started = sorted(sid for step in steps if step["kind"] == "start" for sid in step["servers"])
         if started != sorted(disks) or not any(elect(disks, steps)):
             yield "no service: the steps do not start a quorum and then all other servers"
         for sid, disk in disks.items():
             if not disk.can_start:
                 yield f"no service: server {sid} cannot start"
-            elif self.is_evidently_wrong(disk):
-                is_excused = may_be_partial and self.is_partial(disk)
-                is_excused |= VICTIM in given_up and self.may_have_deleted_victim(disk)
-                if not is_excused and not self.is_completed(disk, elect(disks, steps)):
-                    yield f"wrong tree: server {sid}"
         accepted = max(each.accepted for each in self.images)
         established = {each.number for each in self.truth.epochs if each.is_established}
         for leader, epoch in elect(disks, steps):
@@ -152,63 +144,23 @@ class Oracle:
                     *leader.logged,
                 }:
                     yield f"wrong tree: TRUNC cannot undo the snapshot of server {sid}"
-            count = len(leader.tree or self.truth.trees[ORIGIN]) + 1  # ZooKeeper counts the root twice
-            owned = {
-                path for tree in self.list_later_trees(leader) for path, node in tree.items() if node.owner
-            }
-            right = count, count - len(owned & leader.tree.keys())
+            ephemeral = [node for node in leader.znodes.values() if node.owner]
+            right = leader.znode_count, leader.znode_count - len(ephemeral)
             if (given := (steps[-1]["znode_count"], steps[-1].get("min_znode_count"))) != right:
                 yield f"wrong node count: {given} instead of {right}"
 
     def check_plan(self, disks, steps):
         """Yield the faults of steps that the operator has not chosen."""
+        for sid, disk in disks.items():
+            is_wrong = disk.can_start and self.is_evidently_wrong(disk)
+            if is_wrong and not self.is_completed(disk, elect(disks, steps)):
+                yield f"wrong tree: server {sid}"
         for leader, _ in elect(disks, steps):
-            yield from report("loss without a choice", self.supplied - leader.history)
+            yield from report("loss without a choice", self.wanted - leader.history)
             yield from report("revival without a choice", self.discarded & leader.history)
 
-    def check_choice(self, disks, steps):
-        for leader, _ in elect(disks, steps):
-            yield from report(
-                "left to a TRUNC", unite(each.loaded for each in disks.values()) - leader.history
-            )
-
-    def check_choices(self, kept):
-        """Yield the faults of a list of choices, given the transactions that each keeps."""
-        sound = list(filter(self.is_sound, self.images))
-        is_complete = any(self.supplied <= each.loaded for each in self.disks.values() if each in sound)
-        is_doubtful = self.may_hide_epoch or any(map(self.may_have_deleted_victim, self.images))
-        is_doubtful |= any(map(self.may_have_lost_delete_log, self.images))
-        # If two epochs have one number, the files do not show whether it was the one that omits a transaction.
-        epochs = [epoch for each in self.images for epoch in each.epochs]
-        may_omit = any(
-            self.truth.omits(epoch, txn)
-            for epoch in epochs
-            for txn in self.supplied
-            if txn.epoch < epoch.number
-        )
-        if is_complete and not (may_omit or is_doubtful) and self.supplied <= self.logged:
-            yield "needless choice: one disk has everything"
-        newest = max((each.epochs[0].serial for each in self.images if each.epochs), default=0)
-        for image in sound:
-            is_newest = any(each.serial == newest and each.is_established for each in image.epochs[:1])
-            unwanted = self.list_omitted(image) if is_newest or image.epoch == self.epoch else set()
-            if not any(image.history <= each and not unwanted & each for each in kept):
-                yield f"missing choice: none continues {image.last:#x} in epoch {image.epoch}"
-
-    def check_pass(self, kept):
-        """Yield the faults of a pass of `check restart` after the operator has chosen to keep ``kept``."""
-        wanted = kept & self.supplied & self.truth.acknowledged
-        for leader, _ in list_leaders(
-            self.disks, [sid for sid, each in self.disks.items() if each.can_start]
-        ):
-            yield from report("pass although a plain start loses chosen writes", wanted - leader.history)
-
     def check_plain_pass(self):
-        """Yield the faults of a pass without `--keep`. A write counts even if only an unloaded file has it."""
-        in_snapshots = unite(self.truth.histories[txn] for each in self.images for txn in each.trees)
-        wanted = self.supplied | (self.truth.acknowledged & (self.logged | in_snapshots))
-        for leader, _ in list_leaders(
-            self.disks, [sid for sid, each in self.disks.items() if each.can_start]
-        ):
-            yield from report("pass although a plain start drops writes", wanted - leader.history)
+        """Yield the faults of a pass without `--keep`."""
+        for leader in self.list_plain_leaders():
+            yield from report("pass although a plain start drops writes", self.wanted - leader.history)
             yield from report("pass although a plain start revives writes", self.discarded & leader.history)

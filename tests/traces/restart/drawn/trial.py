@@ -8,10 +8,12 @@ from pathlib import Path
 from random import Random
 
 import zabcheck
+from tests.traces.restart.drawn.choices import KeptFolder, check_question
 from tests.traces.restart.drawn.generator import draw_ensemble
+from tests.traces.restart.drawn.inventory import check_inventory
 from tests.traces.restart.drawn.loader import RELEASE, list_disk_files, load_disks
-from tests.traces.restart.drawn.loss_lines import LossLines
-from tests.traces.restart.drawn.oracle import Oracle, elect, report
+from tests.traces.restart.drawn.one_history import is_one_history, must_get_steps
+from tests.traces.restart.drawn.oracle import Oracle, check_files, elect, report
 from zabcheck.reports.commands.plan import serialize_plan
 
 SHIMS = {
@@ -19,6 +21,20 @@ SHIMS = {
     # Each call adds a line to $CALLS, and fails once there are more than $MOVES.
     "mv": f'echo >>"$CALLS"; [ $(wc -l <"$CALLS") -le "$MOVES" ] && exec {shutil.which("mv")} "$@"',
 }
+
+
+def list_procedures(plan):
+    procedures = {"plan": plan, "alternative": plan["alternative"]}
+    return {kind: each for kind, each in procedures.items() if each and each["steps"]}
+
+
+def describe_answer(plan):
+    if doubts := sorted({doubt["kind"] for doubt in plan["doubts"]}):
+        return f"withheld ({', '.join(doubts)})"
+    if plan["unverified"]:
+        return f"asks ({plan['unverified']['kind']})"
+    answer = "plan that changes files" if list_operations(plan) else "plan that changes no file"
+    return f"{answer}, with an alternative" if plan["alternative"] else answer
 
 
 def list_operations(procedure):
@@ -90,7 +106,7 @@ class Trial:
             env["MOVES"] = str(self.random.randint(1, renames - 1) if renames > 1 else 0)
             command = ["sh", "-ec", operation["command"]]
             done = subprocess.run(command, cwd=home, env=env, capture_output=True, text=True, check=False)
-            return [f"failed command: {step['kind']}, {done.stderr.strip()}"] * bool(done.returncode)
+            return [f"failed command: {step['kind']}, {done.stderr.strip()}"] if done.returncode else []
         source = (hosts / f"s{step['source']}" if step["source"] else Path()) / operation["path"]
         (target := home / operation["target"]).mkdir(parents=True, exist_ok=True)
         names = self.random.sample(operation["files"], len(operation["files"]))
@@ -98,7 +114,7 @@ class Trial:
             last = Path(shutil.copy(source / name, target))
         if is_cut and names:
             os.truncate(last, self.random.randint(0, last.stat().st_size))
-        return [f"unfinished sibling as source: {source}"] * (".new" in source.name)
+        return [f"unfinished sibling as source: {source}"] if ".new" in source.name else []
 
     def carry_out(self, procedure, hosts, name):
         """Return a copy of ``hosts`` after the steps, and the faults of their commands."""
@@ -107,7 +123,7 @@ class Trial:
             faults += self.perform(after, step, operation)
             if operation["command"] and self.random.random() < 0.3:
                 self.perform(after, step, operation)  # may fail, but must do no harm
-        return after, faults
+        return after, [*faults, *check_files(hosts, after)]
 
     def check_restart(self, name, recording, **options):
         """Return whether `check restart` passes, and its plan."""
@@ -115,19 +131,11 @@ class Trial:
         (self.folder / f"{name}.json").write_text(text := json.dumps(serialize_plan(result.plan), indent=1))
         return result.verdict == "holds", json.loads(text)
 
-    def choose(self, name, oracle, choice, kept, after):
-        """Yield the faults of naming a choice, and of settling it. ``after`` has the result of its steps."""
-        holds, plan = self.check_restart(f"{name}-keep", oracle.recording, keep=choice["name"])
-        if (plan["steps"], plan["loss"], plan["needs_choice"]) != (choice["steps"], choice["loss"], False):
-            yield "other steps: --keep does not give those of its choice"
-        if plan["ignored_copies"] != choice["ignored_copies"]:
-            yield "false ignored_copies: --keep does not give those of its choice"
-        if holds:
-            self.answers.append(f"{name}: passes with --keep")
-            yield from oracle.check_pass(kept)
+    def settle(self, name, oracle, steps, after):
+        """Yield the faults of the next stop. ``after`` has the result of the steps of a choice."""
         settled = shutil.copytree(after, self.folder / f"{name}-settled")
         is_collected = oracle.recording.name.endswith("collected")
-        for each in choice["steps"][-1]["given_up_folders"]:
+        for each in steps[-1]["given_up_folders"]:
             home = settled / f"s{each['server']}"
             if not each["is_copy"]:
                 folders = [home / each["path"]]
@@ -140,71 +148,93 @@ class Trial:
                     shutil.rmtree(folder)
                 else:
                     yield f"false given_up_folders: {folder.relative_to(settled)} does not exist"
-        start_servers(oracle.truth, settled, choice["steps"])
+        start_servers(oracle.truth, settled, steps)
         if is_collected:
             settled = collect(settled, self.folder / f"{name}-settled-collected")
         _, plan = self.check_restart(f"{name}-settled", settled)
-        if plan["needs_choice"] and not plan["doubts"]:
-            yield "asked again: after the steps, without the folders that they give up"
+        if plan["needs_choice"]:
+            yield f"asked again: after the steps, without the folders that they give up, {plan['unverified']}"
+
+    def keep(self, name, hosts, oracle, folder, *, settles):
+        """Return the plan for a folder, and its faults."""
+        label, kept = f"{name}-keep-{folder.replace(':', '-')}", KeptFolder(oracle, folder)
+        holds, plan = self.check_restart(label, oracle.recording, keep=folder)
+        faults = list(kept.check_answer(plan))
+        if holds:
+            self.answers.append(f"{name}: passes with --keep")
+            faults += kept.check_pass()
+        for kind, procedure in list_procedures(plan).items():
+            after, failures = self.carry_out(procedure, hosts, f"{label}-{kind}")
+            disks, steps = load_disks(oracle.truth, after), procedure["steps"]
+            faults += [*failures, *oracle.check_service(disks, steps), *kept.check_steps(disks, steps)]
+            if settles and not faults and kind == "plan":
+                leader, _ = next(elect(disks, steps))
+                remaining = [leader, kept.image] if folder in oracle.copies else [leader]
+                if leader.records and is_one_history(oracle, remaining):
+                    self.answers.append(f"{name}: a choice is settled")
+                    faults += self.settle(label, oracle, steps, after)
+        return plan, [f"{fault} with --keep {folder}" for fault in faults]
+
+    def choose(self, name, hosts, oracle, question, earlier):
+        """Return the procedures of all choices, and the faults of the question and of its answers."""
+        faults = [*check_question(oracle, question), *check_inventory(oracle, question["inventory"])]
+        folders = [each["name"] for each in question["choices"] if each["name"] in oracle.folders]
+        if earlier:
+            losses = (earlier.supplied - oracle.folders[each].history for each in folders)
+            faults += report("avoidable loss in every choice", min(losses, key=len, default=earlier.supplied))
+        if question["doubts"] or not folders:
+            return [], faults
+        procedures, settled = [], self.chooser.choice(folders)
+        for folder in folders:
+            plan, found = self.keep(name, hosts, oracle, folder, settles=folder == settled)
+            procedures += list_procedures(plan).values()
+            faults += found
+        return procedures, faults
+
+    def follow(self, name, hosts, oracle, plan, earlier):
+        """Yield the faults of the steps that need no choice."""
+        for kind, procedure in list_procedures(plan).items():
+            after, faults = self.carry_out(procedure, hosts, f"{name}-{kind}")
+            disks, steps = load_disks(oracle.truth, after), procedure["steps"]
+            for each in filter(None, [oracle, earlier]):
+                faults += [*each.check_service(disks, steps), *each.check_plan(disks, steps)]
+            if not earlier:
+                restored = (oracle.list_kept(disks, steps) & oracle.supplied) - oracle.on_disks
+                faults += report("copy restored without a choice", restored)
+            yield from (f"{fault} in {kind}" for fault in faults)
 
     def ask(self, name, hosts, oracle, earlier=None):
-        """Check and return the plan. ``earlier`` is the oracle of an interrupted plan, whose demands still hold."""
+        """Check the answer. Return its procedures, and whether they need a choice.
+
+        ``earlier`` is the oracle of an interrupted plan, whose demands still hold.
+        """
         if not has_data(oracle.recording):
             self.answers.append(f"{name}: not asked, because no data file is left")
-            return {"steps": [], "choices": []}
+            return [], False
         holds, plan = self.check_restart(name, oracle.recording)
-        procedures = {f"choice-{number}": each for number, each in enumerate(plan["choices"], 1)}
-        procedures = procedures or {"plan": plan, "alternative": plan["alternative"]}
-        procedures = {label: each for label, each in procedures.items() if each and each["steps"]}
-        kept, results, found = {}, {}, []
-        for label, procedure in procedures.items():
-            results[label], faults = self.carry_out(procedure, hosts, f"{name}-{label}")
-            disks, steps = load_disks(oracle.truth, results[label]), procedure["steps"]
-            kept[label] = oracle.list_kept(disks, steps)
-            loss = procedure["loss"]
-            faults += oracle.check_service(
-                disks, steps, may_be_partial=bool(loss["after"]), given_up=loss["paths"]
-            )
-            faults += (oracle.check_choice if plan["choices"] else oracle.check_plan)(disks, steps)
-            if earlier and not plan["choices"]:
-                faults += earlier.check_service(disks, steps)
-                faults += earlier.check_plan(disks, steps)
-            for leader, _ in elect(disks, steps):
-                faults += LossLines(oracle, procedure, leader).check()
-            found += [f"{fault} in {label}" for fault in faults]
-        if plan["needs_choice"] and (holds or plan["steps"]):
-            found.append("open choice: with a pass or with steps")
+        procedures, faults = list(list_procedures(plan).values()), []
         if holds:
             self.answers.append(f"{name}: passes")
-            found += oracle.check_plain_pass()
-        if doubts := ", ".join(sorted({doubt["kind"] for doubt in plan["doubts"]})):
-            answer = f"withheld ({doubts}), with a fallback" if procedures else f"withheld ({doubts})"
-            if "rejected plan" in doubts:
-                found.append("rejected plan: the last check disagrees with the planner")
-        elif plan["choices"]:
-            answer = "choices"
-            found += oracle.check_choices(kept.values())
-            if not plan["needs_choice"]:
-                found.append("open choice: needs_choice is false")
-            if earlier:
-                lost = min((earlier.supplied - each for each in kept.values()), key=len)
-                found += report("avoidable loss in every choice", lost)
-            label = self.chooser.choice(sorted(procedures))
-            faults = self.choose(name, oracle, procedures[label], kept[label], results[label])
-            found += [f"{fault} in {label}" for fault in faults]
-        elif plan["steps"]:
-            answer = "plan that changes " + ("files" if list_operations(plan) else "no file")
-            if "alternative" in procedures:
-                answer += ", with an alternative"
-            if not earlier:
-                found += report(
-                    "copy restored without a choice", kept["plan"] & oracle.supplied - oracle.on_disks
-                )
+            faults += oracle.check_plain_pass()
+        is_open = plan["needs_choice"] or bool(plan["choices"])
+        if is_open:
+            if holds:
+                faults.append("open choice: with a pass")
+            procedures, found = self.choose(name, hosts, oracle, plan, earlier)
+            faults += found
         else:
-            answer, found = "nothing", ["no plan: and no reason"]
-        self.answers.append(f"{name}: {answer}")
-        self.faults += [f"{fault} ({name} answer)" for fault in dict.fromkeys(found)]
-        return plan
+            faults += self.follow(name, hosts, oracle, plan, earlier)
+        if must_get_steps(oracle):
+            self.answers.append(f"{name}: undamaged single history")
+            if not plan["steps"]:
+                faults.append(f"needless choice: the files are one history, but {plan['unverified']}")
+        if not (is_open or plan["steps"] or plan["doubts"]):
+            faults.append("no plan: and no reason")
+        if any(doubt["kind"] == "rejected plan" for doubt in plan["doubts"]):
+            faults.append("rejected plan: the last check disagrees with the planner")
+        self.answers.append(f"{name}: {describe_answer(plan)}")
+        self.faults += [f"{fault} ({name} answer)" for fault in dict.fromkeys(faults)]
+        return procedures, is_open
 
     def interrupt(self, hosts, operations):
         count, is_cut = self.random.randint(1, len(operations)), self.random.random() < 0.75
@@ -222,8 +252,7 @@ class Trial:
             self.random, hosts := self.folder / "first", self.second, self.third, self.fourth, self.fifth
         )
         self.events, self.answers = truth.events, [f"{len(truth.disks)} voters", *truth.features]
-        plan = self.ask("first", hosts, oracle := Oracle(truth, hosts))
-        procedures = filter(None, [plan, plan.get("alternative"), *plan["choices"]])
+        procedures, is_chosen = self.ask("first", hosts, oracle := Oracle(truth, hosts))
         if not self.faults and (changes := list(filter(None, map(list_operations, procedures)))):
             again = recording = shutil.copytree(hosts, self.folder / "second")
             self.interrupt(again, self.random.choice(changes))
@@ -231,5 +260,5 @@ class Trial:
                 self.events.append("collect")
                 recording = collect(again, self.folder / "second-collected")
                 oracle = Oracle(truth, collect(hosts, self.folder / "first-collected"))
-            self.ask("second", again, Oracle(truth, recording), None if plan["choices"] else oracle)
+            self.ask("second", again, Oracle(truth, recording), None if is_chosen else oracle)
         return self
