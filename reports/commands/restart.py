@@ -60,7 +60,7 @@ def summarize_restart(
     restart, order_count = result.restart, len(result.restart.orders)
     doubts = {doubt.kind for doubt in restart.limitations}
     # Zxids do not show what a disk lacks unless the files are one history. The inventory then replaces that table.
-    are_disks_known = doubts.isdisjoint(_UNKNOWN_DISKS) and not (result.plan and result.plan.unverified)
+    are_disks_known = doubts.isdisjoint(_UNKNOWN_DISKS) and not (result.plan and result.plan.inventory)
     statistics = (
         f"{format_count(result.distinct_states, 'distinct state')}, {format_duration(result.seconds)}"
     )

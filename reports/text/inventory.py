@@ -22,19 +22,23 @@ _SIBLING = re.compile(r"version-2.+")
 MAX_SHOWN_PATHS = 3
 _DEFECTS = {
     Defect.NO_LOG: "has no transaction log, so it may lack the last writes, or parts of them",
-    Defect.FAILED_DIGEST: "fails a digest",
+    Defect.FAILED_DIGEST: "fails a digest, so either this tree or that of a leader was wrong",
     Defect.EMPTY: "empty",
     Defect.NOT_SUPPLIED: "not supplied",
     Defect.CANNOT_START: "no server starts on it",
     Defect.FAULTY_START: "a start would damage its tree",
-    Defect.INCOMPLETE: "a start would skip transactions",
+    Defect.INCOMPLETE: "its logs lack transactions that its other files show",
     Defect.DAMAGED_TREE: "an earlier start has damaged its tree",
     Defect.REMOVED: "--wipe or --restore removes it",
 }
 
 
 def list_inventory_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
-    """Yield a line for each row. The folders that can be kept come first."""
+    """Yield a line for each row, or only that of the kept folder. The folders that can be kept come first."""
+    if plan.kept is not None:
+        row = next(row for row in plan.inventory if plan.kept in row.names)
+        yield f"Keep {plan.kept}", _describe_row(row)
+        return
     for row in sorted(plan.inventory, key=lambda row: not row.can_be_kept):
         if row.can_be_kept:
             yield f"Keep {' or '.join(row.names)}", _describe_row(row)

@@ -21,6 +21,7 @@ from zabcheck.traces.results.status import Status
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.plan import Procedure
@@ -46,7 +47,12 @@ def find_unfit_servers(
     return damaged | unread | {sid for sid in supplied if sid not in disks or not disks[sid].record_count}
 
 
-def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
+def needs_plan(
+    outcome: Outcome,
+    recording: OpenRecording,
+    histories: Mapping[int, ServerHistory],
+    disks: Mapping[int, DiskHistory],
+) -> bool:
     """Return whether supplied disks that no quorum serves need a plan, even if no other advice starts a server."""
     incident, voters = outcome.incident, recording.members.voters
     if (incident and incident.is_outage) or outcome.status is Status.DIVERGED or recording.read_errors:
@@ -61,7 +67,19 @@ def needs_plan(outcome: Outcome, recording: OpenRecording, disks: Mapping[int, D
     # A disk that was not compared may have a snapshot with writes that no log has.
     skipped = outcome.replicas.skipped if outcome.replicas else ()
     may_differ = len(ends) > 1 or any(each.reason is not SkipReason.EMPTY for each in skipped)
-    return bool(unfit or (incident and incident.needs_help) or may_differ or has_other_folders(recording))
+    may_lack_writes = has_other_folders(recording) or _shows_unlogged_writes(histories, disks)
+    return bool(unfit or (incident and incident.needs_help) or may_differ or may_lack_writes)
+
+
+def _shows_unlogged_writes(histories: Mapping[int, ServerHistory], disks: Mapping[int, DiskHistory]) -> bool:
+    """Return whether a snapshot or a text log shows a transaction after all transaction logs."""
+    snapshots = [each.event for disk in disks.values() for each in disk.directory.snapshots]
+    shown = (
+        *(zxid or 0 for each in snapshots for zxid in (each.zxid, each.digest_zxid)),
+        *(history.disk.durable_zxid for history in histories.values()),
+    )
+    logged = max((disk.highest_zxid_read for disk in disks.values()), default=0)
+    return max(filter(get_counter, shown), default=0) > logged
 
 
 def has_data(recording: OpenRecording, disks: Mapping[int, DiskHistory]) -> bool:
@@ -112,7 +130,8 @@ def withhold_plan(recording: OpenRecording, kind: DoubtKind, detail: str) -> Rec
 def lacks_only_config(plan: RecoveryPlan) -> bool:
     """Return whether every start of the repaired disks keeps everything, but no zoo.cfg confirms the members."""
     is_safe = not any(order.is_harmful or order.dropped for order in plan.restart.orders)
-    return is_safe and [each.kind for each in plan.restart.limitations] == [DoubtKind.UNKNOWN_VOTERS]
+    doubts = {each.kind for each in (*plan.doubts, *plan.restart.limitations)}
+    return is_safe and doubts == {DoubtKind.UNKNOWN_VOTERS}
 
 
 def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -> dict[int, Advice]:

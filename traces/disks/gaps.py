@@ -259,6 +259,14 @@ def _skips_version(disk: Disk, before: int, after: int) -> bool:
     return any(step > 1 for step in _list_version_steps(disk, before, after))
 
 
+def find_contradicted_end(disk: Disk) -> int | None:
+    """Return a transaction that the disk replays last before an epoch, although that epoch's versions omit a write."""
+    for before, after in _list_epoch_changes(disk):
+        if after not in disk.digests.verified_epoch_starts and _repeats_version(disk, before, after):
+            return before
+    return None
+
+
 def _repeats_version(disk: Disk, before: int, after: int) -> bool:
     """Return whether an epoch gives a znode a version or a cversion that it had before, so that it omits a write."""
     is_fuzzy = disk.snapshot_end > before

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.disk import native
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
+from zabcheck.traces.disks.tree_diff import list_different_paths
 from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.readers.supervision import report_progress
@@ -53,3 +54,8 @@ def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[R
         report_progress("building a data tree")
 
     return with_fastest_tree(lambda tree_class: [build(tree_class(table), *each) for each in inputs])
+
+
+def are_trees_different(one: TreeInput, other: TreeInput) -> bool:
+    first, second = build_trees(one, other)
+    return any(list_different_paths(first.tree.packed, second.tree.packed))

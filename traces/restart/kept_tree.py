@@ -10,8 +10,7 @@ from dataclasses import replace
 from itertools import product
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.disks.own_tree import TreeInput, build_trees
-from zabcheck.traces.disks.tree_diff import list_different_paths
+from zabcheck.traces.disks.own_tree import TreeInput, are_trees_different
 from zabcheck.traces.readers.disks.log_index import clip_runs
 
 if TYPE_CHECKING:
@@ -44,9 +43,8 @@ def list_other_trees(ensemble: StoppedEnsemble, kept: Disk, result: RestartResul
         (disk.server, None if disk.last_zxid == leader.last_zxid else leader): _synchronize(disk, leader)
         for disk, leader in pairs
     }
-    return tuple(
-        sorted({sid for (sid, _), each in inputs.items() if each and _differ(each, kept.tree_input)})
-    )
+    others = {sid for (sid, _), each in inputs.items() if each and are_trees_different(each, kept.tree_input)}
+    return tuple(sorted(others))
 
 
 def _synchronize(learner: Disk, leader: Disk) -> TreeInput | None:
@@ -59,8 +57,3 @@ def _synchronize(learner: Disk, leader: Disk) -> TreeInput | None:
         return None
     own = clip_runs(learner.runs, learner.snapshot_zxid + 1, common)
     return TreeInput(learner.snapshot, [*own, *clip_runs(leader.runs, common + 1, leader.last_zxid)])
-
-
-def _differ(*inputs: TreeInput) -> bool:
-    one, other = build_trees(*inputs)
-    return any(list_different_paths(one.tree.packed, other.tree.packed))

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from zabcheck.traces.disks.own_tree import are_trees_different
 from zabcheck.traces.restart.replay import Hosts, require
+from zabcheck.traces.restart.search import select_ranges
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
@@ -42,6 +44,10 @@ def check_procedure(
     for disk in starting:
         require(disk.is_sound, f"start server {disk.server} with a wrong tree")
         require(problem.histories[disk] <= kept, "leave a loss to a TRUNC")
+        # Unless the files are one history, equal zxids do not imply equal trees.
+        if procedure.loss.is_choice and disk.tree_input != source.tree_input:
+            is_other = are_trees_different(disk.tree_input, source.tree_input)
+            require(not is_other, f"start server {disk.server} with another tree than the kept one")
     orders = [order for order in result.orders if {*order.first} <= {*groups[0]}]
     require(orders, "do not start a quorum first")
     for order in orders:
@@ -50,5 +56,4 @@ def check_procedure(
         accepted = max(problem.disks[sid].accepted_epoch for sid in order.first)
         require(accepted >= ensemble.last_epoch, f"let epoch {accepted + 1} be used again")
         require(order.is_certain, "leave to chance which transactions remain")
-        leaders = (problem.disks[sid] for sid in order.leaders)
-        require(all(problem.histories[disk] == kept for disk in leaders), "lose a transaction")
+        require(kept.isdisjoint(select_ranges(problem.ranges, order.dropped)), "lose a transaction")

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.chain import Chain
+from zabcheck.traces.disks.gaps import find_contradicted_end
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.one_tree import compare_snapshots
 from zabcheck.traces.restart.ranges import Ranges
@@ -49,6 +50,7 @@ def find_failed_condition(
         _check_epochs(folders, holders, chain, quorums),
         () if holders else [Doubt(DoubtKind.NO_WHOLE_DISK, detail=f"{chain.end:#x}")],
         compare_snapshots(folders, chain),
+        _check_versions(folders),
     )
     return next(failures, None)
 
@@ -68,6 +70,13 @@ def _list_holes(chain: Chain) -> Iterator[Doubt]:
     for before, after in pairwise(chain.segments):
         if not Chain.may_follow(before.last, after.first):
             yield Doubt(DoubtKind.HOLE, detail=f"{before.last + 1:#x}")
+
+
+def _check_versions(folders: Sequence[Disk]) -> Iterator[Doubt]:
+    """Without digests or a later snapshot, only the versions show that a log keeps what an epoch has omitted."""
+    for folder in folders:
+        if zxid := find_contradicted_end(folder):
+            yield Doubt(DoubtKind.OMITTED_BY_EPOCH, (folder.server,), f"{zxid:#x}")
 
 
 def _check_epochs(

@@ -113,8 +113,11 @@ class _Planner:
     def complete(self, keep: str | None) -> None:
         ensemble = self._ensemble
         doubts = tuple(each for each in self._doubts if not self._may_be_removed(each))
-        if doubts := doubts or ensemble.input_doubts:
+        if not {*doubts} <= {*ensemble.input_doubts}:
             self.plan = replace(self.plan, doubts=doubts)
+        elif ensemble.input_doubts:
+            # The correction of an input, such as a server list, may erase the sign of a loss.
+            self.plan = replace(self.plan, unverified=ensemble.objection, doubts=ensemble.input_doubts)
         elif unverified := ensemble.find_unverified():
             self._ask(unverified, keep)
         elif keep is not None:

@@ -33,7 +33,7 @@ class Defect(StrEnum):
     FAULTY_START = "faulty start"
     """A start on it would lose or break znodes."""
     INCOMPLETE = "incomplete"
-    """A start on it would skip transactions."""
+    """Its logs lack transactions that its other files show."""
     DAMAGED_TREE = "damaged tree"
     """An earlier start has damaged its tree."""
     REMOVED = "removed"

@@ -160,9 +160,9 @@ class RecoveryPlan:
     unverified: Doubt | None = None
     """The reason why the files are not verified to be one history, so that the operator must name a folder."""
     inventory: tuple[InventoryRow, ...] = ()
-    """With `unverified`: the facts about each folder. Their order is no advice."""
+    """If the operator must choose: the facts about each folder. Their order is no advice."""
     choices: tuple[Choice, ...] = ()
-    """With `unverified`: the folders that can be kept."""
+    """If the operator must choose: the folders that can be kept."""
     doubts: tuple[Doubt, ...] = ()
     """The reasons why the plan is withheld, even with a choice."""
     log_dirs: tuple[str, ...] = ()

@@ -30,16 +30,19 @@ def assert_same_action(text, document):
         assert not action.get("changes_server")
         text = text.replace(" No plan: ", " Reason: ")
     elif plan := document["plan"]:
-        steps = plan["steps"] or next((choice["steps"] for choice in plan["choices"]), [])
+        steps = plan["steps"]
         if plan["needs_choice"]:
-            assert " 1. Stop " not in text
-            assert all(f" Keep {choice['name']}: " in text for choice in plan["choices"])
-            steps = []
+            assert (steps, " 1. Stop " in text) == ([], False)
+            shown = {
+                name for names in re.findall(r" Keep (\S+(?: or \S+)*): ", text) for name in names.split()
+            }
+            assert shown - {"or"} == {choice["name"] for choice in plan["choices"]}
         assert all(f" {step['number']}. " in text for step in steps)
         assert all((each["command"] or "") in text for step in steps for each in step["operations"])
         assert all(step["text"] in action["text"] for step in plan["steps"])
-        without_choices = re.sub(r" Keep \S+: .*?(?= Also: | Assumes: )", "", text)
-        assert plan["steps"] or f"Action: {action['text']}" in without_choices.replace(" Also: ", "; ")
+        without_inventory = re.sub(r" (Keep \S+( or \S+)*|Unusable): .*?(?= Also: | Assumes: |$)", "", text)
+        sentence = without_inventory.replace(" Also: ", "; ").replace(" Otherwise: ", "; otherwise ")
+        assert steps or f"Action: {action['text']}" in sentence
         return
     for label, key in (("Action", "text"), ("Requires", "requires"), ("Assumes", "assumes")):
         shown = re.findall(rf"\b{label}: (.*?)(?= [A-Z][a-z]+: | Timeline for |$)", text)
