@@ -34,8 +34,11 @@ def test_equal_logs_are_not_healthy_if_a_snapshot_is_ahead_of_them(has_digests, 
 
 
 def test_disks_that_are_all_older_than_the_server_logs_show_are_not_healthy(tmp_path):
-    probe(write_opened_log(tmp_path, ALL[-1]), 0, s1=None, s2=None, s3=None)
-    assert validate(tmp_path).status != "healthy"
+    """The probes must follow the logs, which may otherwise have been copied later than the disks of running servers."""
+    for home in write_opened_log(tmp_path, ALL[-1]).iterdir():
+        (home / "srvr.txt").write_text("# srvr at 2026-03-02 12:00:00 +0000\n# failed: Connection refused\n")
+    outcome = validate(tmp_path)
+    assert (outcome.status != "healthy", outcome.plan.unverified.kind) == (True, "later log")
 
 
 def test_an_unloaded_snapshot_with_writes_that_no_disk_loads_is_not_healthy(tmp_path):
