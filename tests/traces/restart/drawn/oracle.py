@@ -32,7 +32,7 @@ def read_data_files(home):
     return {
         (path.name, tuple(read_log(path.read_bytes())) if path.stem == "log" else path.read_bytes())
         for path in paths
-        if path.name != "acceptedEpoch"
+        if path.name not in ("acceptedEpoch", "e.new")  # an interrupted step leaves the new value in e.new
     }
 
 
