@@ -23,11 +23,13 @@ MAX_SHOWN_PATHS = 3
 _DEFECTS = {
     Defect.NO_LOG: "has no transaction log, so it may lack the last writes, or parts of them",
     Defect.FAILED_DIGEST: "fails a digest, so either this tree or that of a leader was wrong",
+    Defect.DAMAGED_END: "its later transactions are corrupt or missing, and are not kept",
+    Defect.SUSPECTED_GAP: "its logs seem to skip the end of an epoch, so its tree may be wrong",
     Defect.EMPTY: "empty",
     Defect.NOT_SUPPLIED: "not supplied",
     Defect.CANNOT_START: "no server starts on it",
     Defect.FAULTY_START: "a start would damage its tree",
-    Defect.INCOMPLETE: "its logs lack transactions that its other files show",
+    Defect.INCOMPLETE: "a start would skip transactions",
     Defect.DAMAGED_TREE: "an earlier start has damaged its tree",
     Defect.REMOVED: "--wipe or --restore removes it",
 }

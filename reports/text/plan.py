@@ -26,6 +26,7 @@ def list_decision_fields(plan: RecoveryPlan) -> Iterator[tuple[str, str]]:
     if reasons := plan.reasons:
         remedies = describe_remedies(reasons, plan.restart.disks, plan.log_dirs)
         yield "Undecided", describe_doubts(reasons, plan.restart.disks)
+        remedies = remedies or ("keep another folder" if plan.kept else "")
         if remedies:
             yield "Action", f"{remedies}; start no server yet"
         else:

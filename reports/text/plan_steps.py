@@ -121,7 +121,10 @@ def _group_by_lines(parts: Iterable[tuple[int, Lines]]) -> list[tuple[str, Lines
 def _summarize_change(step: Step, servers: str) -> str:
     operations = step.operations
     if step.kind is StepKind.TRUNCATE:
-        return f"on {servers}, cut off the torn last record"
+        is_copy = not any(each.checksum for each in operations)
+        return (
+            f"on {servers}, cut off the {'damaged end of the copied log' if is_copy else 'torn last record'}"
+        )
     if step.kind is StepKind.MOVE_FILES:
         parts = {
             "move the faulty files out of version-2": any(each.files for each in operations),

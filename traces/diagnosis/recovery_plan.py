@@ -29,6 +29,10 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 
+# With these, a start may lose a commit although the search has found no such order.
+UNDECIDED_STARTS = (DoubtKind.UNFINISHED, DoubtKind.DUPLICATE_LOG)
+
+
 class Need(Enum):
     """When a validation needs a plan."""
 
@@ -67,7 +71,10 @@ def needs_plan(
     # A disk that was not compared may have a snapshot with writes that no log has.
     skipped = outcome.replicas.skipped if outcome.replicas else ()
     may_differ = len(ends) > 1 or any(each.reason is not SkipReason.EMPTY for each in skipped)
-    may_lack_writes = has_other_folders(recording) or _shows_unlogged_writes(histories, disks)
+    has_duplicates = any(disk.directory.has_duplicate_logs for disk in disks.values())
+    may_lack_writes = (
+        has_duplicates or has_other_folders(recording) or _shows_unlogged_writes(histories, disks)
+    )
     return bool(unfit or (incident and incident.needs_help) or may_differ or may_lack_writes)
 
 
@@ -110,8 +117,8 @@ def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> Recove
     search_once = search.cache_searches(search.search_problem)
     restart = search_once(ensemble.build_problem(ensemble.repaired))
     if need is Need.IF_LOSSY and not restart.may_lose_commits:
-        unfinished = tuple(each for each in restart.limitations if each.kind is DoubtKind.UNFINISHED)
-        return RecoveryPlan(restart, recording.members.release, doubts=unfinished)
+        undecided = tuple(each for each in restart.limitations if each.kind in UNDECIDED_STARTS)
+        return RecoveryPlan(restart, recording.members.release, doubts=undecided)
     if need is Need.UNLESS_SAFE and _is_every_start_safe(restart) and ensemble.objection is None:
         return RecoveryPlan(restart, recording.members.release)
     return planner.plan_recovery(ensemble, search_once, recording.kept_choice).plan

@@ -2,11 +2,12 @@
 
 =====================  ================================================================================
 `account`              the disk of a stopped server, as found, repaired or copied
+`intact_part`          the part of a disk that precedes the damage at its end
 `gaps`                 the disks that skip the end of an epoch
 `unlinked`             the writes that a later tree lacks, if no log links the two
 `audit`                those two, for a validation
 `chain`                the records of several folders as one sequence
-`forks`                the zxids that stand for two transactions
+`forks`                the records of disks, and the zxids that stand for two transactions
 `autopurge`            the snapshots that the purge at a start deletes
 `next_start`           a server's release, and the result of its next start, from the next five
 `recovery`             ZooKeeper's procedure, on the summaries of the files

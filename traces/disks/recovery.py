@@ -22,6 +22,7 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from dataclasses import replace
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, PENDING_EPOCH
@@ -113,7 +114,7 @@ def _replay_logs(recovery: Recovery, directory: DataDirectory, zxid: int, releas
     """Replay the logs on the snapshot named after ``zxid``, and note the first place where transactions are missing."""
     logs = directory.logs
     first_read = max(bisect_right(logs, zxid, key=lambda log: log.zxid) - 1, 0)
-    previous, loss = recovery.snapshot, None
+    previous, loss = recovery.snapshot, _find_step_back(recovery, directory, zxid)
     # The last log with intact records that recovery ignores, and has not found elsewhere since.
     ignoring: LogSummary | None = None
     for log in logs[first_read:]:
@@ -139,6 +140,26 @@ def _replay_logs(recovery: Recovery, directory: DataDirectory, zxid: int, releas
         elif _get_ignored_zxid(ignoring) <= zxid:
             ignoring = None
     return replace(loss or _find_lost_end(recovery, directory, zxid), zxid=Hex(zxid))
+
+
+def _find_step_back(recovery: Recovery, directory: DataDirectory, start: int) -> Recovery | None:
+    """Return the recovery with a gap if some records repeat earlier ones, and end before those do.
+
+    ZooKeeper applies them again, which undoes the writes in between. Of two logs with one zxid in their names, either
+    may come first, so no prediction is made for them.
+    """
+    if directory.has_duplicate_logs:
+        return None
+    runs = [(log.name, first, last) for log in directory.logs for first, last in log.runs]
+    highest = start
+    for (name, _, last), (_, following, _) in pairwise([*runs, ("", 0, 0)]):
+        if start < highest and last < highest and following != last + 1:
+            reason = f"{name}: it repeats earlier transactions, so a start undoes or skips those up to {highest:#x}"
+            return replace(
+                recovery, file=name, reason=reason, last_readable=Hex(last), resumes_at=Hex(highest + 1)
+            )
+        highest = max(highest, last)
+    return None
 
 
 def _get_ignored_zxid(log: LogSummary | None) -> int:

@@ -9,6 +9,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
+from zabcheck.traces.ingest.settings import DATA_FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -84,10 +85,18 @@ class DiskLayout:
             name: {file.basename.partition(".")[0] for file in files} & {LOG, SNAPSHOT}
             for name, files in self.copies.items()
         }
-        halves = ([name for name in kinds if kinds[name] == {kind}] for kind in (SNAPSHOT, LOG))
+        with_snapshots, with_logs, with_epochs = (
+            [name for name in kinds if kinds[name] == each] for each in ({SNAPSHOT}, {LOG}, set())
+        )
+        # A dataDir without snapshots still has the epoch files of the logs that were set aside with it.
+        namesakes = (
+            (data, logs)
+            for data, logs in product(with_epochs, with_logs)
+            if PurePosixPath(data).name == PurePosixPath(logs).name != DATA_FOLDER
+        )
         joined, used = dict(self.copies), set[str]()
         for data, logs in sorted(
-            product(*halves),
+            (*product(with_snapshots, with_logs), *namesakes),
             key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio(),
         ):
             if used.isdisjoint((data, logs)):

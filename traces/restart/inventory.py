@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import heapq
 from collections import Counter, defaultdict
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.traces.disks.forks import read_time
+from zabcheck.traces.disks.intact_part import read_intact_part
 from zabcheck.traces.disks.own_tree import build_trees
 from zabcheck.traces.disks.tree_diff import MAX_LISTED_DIFFERENCES, list_different_paths
 from zabcheck.traces.event import Hex
@@ -37,30 +38,38 @@ class Inventory(NamedTuple):
     choices: dict[Choice, Disk]
 
 
-class _Group(NamedTuple):
+@dataclass
+class _Group:
     """Folders with equal facts and equal trees."""
 
     row: InventoryRow
     tree: Mapping[str, bytes]
 
+    def is_equal(self, row: InventoryRow, tree: Mapping[str, bytes]) -> bool:
+        have_one_time = None in (self.row.time, row.time) or self.row.time == row.time
+        have_equal_facts = have_one_time and replace(self.row, names=(), time=row.time) == row
+        return have_equal_facts and not any(list_different_paths(self.tree, tree))
+
 
 def take_inventory(ensemble: StoppedEnsemble) -> Inventory:
     """Return a row for each group of equal folders, and the folders that can be kept."""
     names = _name_folders(ensemble)
+    usable = {
+        disk: ensemble.unmarked.get(disk) or read_intact_part(ensemble.reader, disk) or disk for disk in names
+    }
     # Only the trees of one call can be compared.
-    trees = build_trees(*(disk.tree_input for disk in names))
+    trees = build_trees(*(disk.tree_input for disk in usable.values()))
     groups: list[_Group] = []
     choices = {}
     for (disk, name), rebuilt in zip(names.items(), trees, strict=True):
-        row, tree = _describe(ensemble, disk, rebuilt), rebuilt.tree.packed
+        row, tree = _describe(ensemble, disk, usable[disk], rebuilt), rebuilt.tree.packed
         if row.can_be_kept:
-            choices[Choice(name, disk.server, ensemble.copies.get(disk), row.znode_count or 0)] = disk
-        for index, group in enumerate(groups):
-            if replace(group.row, names=()) == row and not any(list_different_paths(group.tree, tree)):
-                groups[index] = group._replace(row=replace(group.row, names=(*group.row.names, name)))
-                break
-        else:
-            groups.append(_Group(replace(row, names=(name,)), tree))
+            choices[Choice(name, disk.server, ensemble.copies.get(disk), row.znode_count or 0)] = usable[disk]
+        group = next((each for each in groups if each.is_equal(row, tree)), None)
+        if group is None:
+            groups.append(group := _Group(row, tree))
+        time = row.time if group.row.time is None else group.row.time
+        group.row = replace(group.row, names=(*group.row.names, name), time=time)
     newest = max(groups, key=lambda group: (group.row.can_be_kept, group.row.last_zxid or 0))
     return Inventory(tuple(_compare(ensemble, group, newest) for group in groups), choices)
 
@@ -80,18 +89,23 @@ def _name_folders(ensemble: StoppedEnsemble) -> dict[Disk, str]:
     return names
 
 
-def _describe(ensemble: StoppedEnsemble, disk: Disk, rebuilt: RebuiltTree) -> InventoryRow:
+def _describe(ensemble: StoppedEnsemble, folder: Disk, disk: Disk, rebuilt: RebuiltTree) -> InventoryRow:
+    """Return the facts about ``disk``, which is the folder or its intact part."""
     zxid, tree = disk.covered_or_logged_zxid, rebuilt.tree.packed
-    row = InventoryRow((), disk.current_epoch, _find_defect(ensemble, disk, rebuilt))
+    if folder not in ensemble.copies and folder not in ensemble.repaired.values():
+        defect: Defect | None = Defect.REMOVED
+    elif folder in ensemble.unmarked:
+        defect = Defect.SUSPECTED_GAP
+    else:
+        defect = _find_defect(disk, rebuilt) if disk is folder else Defect.DAMAGED_END
+    row = InventoryRow((), disk.current_epoch, defect)
     if not disk.last_zxid:
         return row
     count = len(tree) + _count_unstored(ensemble.recording.members.release)
     return replace(row, last_zxid=Hex(zxid), time=_find_time(disk, tree, zxid), znode_count=count)
 
 
-def _find_defect(ensemble: StoppedEnsemble, disk: Disk, rebuilt: RebuiltTree) -> Defect | None:
-    if disk not in ensemble.copies and disk not in ensemble.repaired.values():
-        return Defect.REMOVED
+def _find_defect(disk: Disk, rebuilt: RebuiltTree) -> Defect | None:
     if disk.kind in _DEFECTS:
         return _DEFECTS[disk.kind]
     if not disk.is_sound:

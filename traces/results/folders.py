@@ -24,6 +24,10 @@ class Defect(StrEnum):
     """It has no transaction log, so its snapshot may lack the last writes, or a part of them. It can be kept."""
     FAILED_DIGEST = "failed digest"
     """Its tree fails a digest, so either this tree or that of a leader was wrong. It can be kept."""
+    DAMAGED_END = "damaged end"
+    """Its last transactions are corrupt or missing. The row describes the part before them, which can be kept."""
+    SUSPECTED_GAP = "suspected gap"
+    """Its logs seem to skip the end of an epoch, so its tree may lack those writes. It can be kept."""
     EMPTY = "empty"
     """It has no transaction."""
     NOT_SUPPLIED = "not supplied"
@@ -33,7 +37,7 @@ class Defect(StrEnum):
     FAULTY_START = "faulty start"
     """A start on it would lose or break znodes."""
     INCOMPLETE = "incomplete"
-    """Its logs lack transactions that its other files show."""
+    """A start on it would skip transactions."""
     DAMAGED_TREE = "damaged tree"
     """An earlier start has damaged its tree."""
     REMOVED = "removed"
@@ -77,7 +81,13 @@ class InventoryRow:
 
     @property
     def can_be_kept(self) -> bool:
-        return self.defect in (None, Defect.NO_LOG, Defect.FAILED_DIGEST)
+        return self.defect in (
+            None,
+            Defect.NO_LOG,
+            Defect.FAILED_DIGEST,
+            Defect.DAMAGED_END,
+            Defect.SUSPECTED_GAP,
+        )
 
 
 @dataclass(frozen=True)

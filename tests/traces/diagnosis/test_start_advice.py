@@ -118,9 +118,7 @@ def test_a_pending_reconfiguration_is_not_resumed_with_a_changed_disk(change, tm
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "name", ["full-disk", "full-disk-one-wiped", "full-disk-restored", "full-disk-two-wiped"]
-)
+@pytest.mark.parametrize("name", ["full-disk", "full-disk-one-wiped", "full-disk-restored"])
 def test_the_advice_of_a_recovery_loses_nothing(name, copy):
     outcome = validate(root := copy(name), "3.8.0")
     (advice,) = (each.advice for each in outcome.recoveries if each.advice)
@@ -129,6 +127,13 @@ def test_the_advice_of_a_recovery_loses_nothing(name, copy):
         (root / "s3/version-2" / file).unlink()
     assert all(each.starts for each in validate(root, "3.8.0").recoveries)
     assert not any(list_lost(root, first) for first in combinations(advice.start_order[0], 2))
+
+
+@pytest.mark.slow
+def test_a_recovery_has_no_advice_if_a_quorum_is_wiped(copy):
+    outcome = validate(copy("full-disk-two-wiped"), "3.8.0")
+    assert (outcome.advice.kind, outcome.plan.unverified.kind) == (AdviceKind.CHOOSE_DATA, "lost quorum")
+    assert not any(each.advice for each in outcome.recoveries)
 
 
 @pytest.mark.slow

@@ -1,6 +1,5 @@
 """No tree is taken for the wrong one while it may have the only copy of a write."""
 
-import shutil
 from dataclasses import replace
 
 import pytest
@@ -12,6 +11,7 @@ from tests.traces.restart.test_search import (
     SOME,
     check,
     list_harmful,
+    summarize_copy,
     summarize_question,
 )
 from tests.traces.rules.test_replicas import create_nodes
@@ -84,11 +84,12 @@ def test_the_only_complete_tree_is_on_a_disk_with_other_damage(tmp_path):
     write_file(tmp_path / "s1", "snapshot.100000003", b"")
     result, wiped = check(tmp_path), check(tmp_path, wipe=1)
     # The name of the empty snapshot shows a transaction that no disk has.
-    assert (summarize_question(result)[0], result.plan.inventory[0].extra.paths) == ("later file", ("/lost",))
+    assert (summarize_question(result)[0], result.plan.inventory[1].missing.paths) == (
+        "later file",
+        ("/lost",),
+    )
     assert (wiped.verdict, summarize_question(wiped)) == ("incomplete", ("later file", ["2", "3"]))
-    disk = tmp_path / "s1/version-2"
-    shutil.copytree(disk, disk.with_suffix(".built"), ignore=shutil.ignore_patterns("snapshot.100000003"))
-    assert check(tmp_path, keep="1:version-2.built").plan.procedure.steps[-1].znode_count == 7
+    assert summarize_copy(check(tmp_path, keep="1").plan.procedure) == (1, (1, 2, 3), 7)
 
 
 def test_the_only_complete_tree_stays_down(tmp_path):

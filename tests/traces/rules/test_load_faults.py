@@ -431,7 +431,10 @@ def test_check_restart_does_not_pass_stored_damage(tmp_path):
     for sid in (1, 2, 3):
         history.write_snapshot(history.write(folder / f"s{sid}"), zxid)
     doubts = check_restart(folder, release="3.9.5").restart.limitations
-    assert [(each.kind, each.servers) for each in doubts] == [(DoubtKind.DAMAGED_TREE, (1, 2, 3))]
+    assert [(each.kind, each.servers) for each in doubts] == [
+        (DoubtKind.NO_WHOLE_DISK, ()),
+        (DoubtKind.DAMAGED_TREE, (1, 2, 3)),
+    ]
 
 
 @pytest.mark.slow

@@ -292,7 +292,8 @@ def list_moved_files(procedure):
 def test_a_repair_of_stopped_servers_is_part_of_a_plan(tmp_path):
     repair = (AdviceKind.MOVE_FILES_ASIDE, 2, ("currentEpoch",), (1, 3))
     procedure = plan_with_config(write_ensemble(tmp_path, {}, FAILURES["old epoch"][0]), [repair])
-    assert (list_moved_files(procedure), procedure.source) == ([(2, ("currentEpoch",))], None)
+    assert list_moved_files(procedure) == [(2, ("currentEpoch",))]
+    assert "copy" not in [step.kind for step in procedure.steps]
 
 
 @pytest.mark.slow

@@ -216,13 +216,18 @@ class TxnLogReader:
             raise error
 
 
+def split_at_damage(source: Source) -> tuple[bytes, bytes]:
+    """Return a log up to its first damaged record, and the rest without padding."""
+    reader = TxnLogReader(source)
+    deque(reader.read(checks_end=False), maxlen=0)
+    with source.open() as stream:
+        return stream.read(reader.end_offset), stream.read().rstrip(b"\0")
+
+
 def read_without_torn_record(source: Source) -> bytes | None:
     """Return a log up to its damaged record, or ``None`` if anything but padding follows that record."""
-    reader = TxnLogReader(source)
     try:
-        deque(reader.read(checks_end=False), maxlen=0)
-        with source.open() as stream:
-            intact, rest = stream.read(reader.end_offset), stream.read().rstrip(b"\0")
+        intact, rest = split_at_damage(source)
     except UnreadableError:
         return None
     _, length = RECORD_PREFIX.unpack(rest[: RECORD_PREFIX.size].ljust(RECORD_PREFIX.size, b"\0"))

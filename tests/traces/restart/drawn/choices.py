@@ -17,7 +17,10 @@ def check_question(oracle, plan):
             yield f"false choice: {name} does not have {choice['znode_count']} znodes"
     for name, image in oracle.folders.items():
         starts_with_right_tree = image.last and image.can_start and oracle.is_sound(image)
-        if starts_with_right_tree and (name not in offered or plan["doubts"]):
+        # A fuzzy snapshot can make up for a lost log, but no file shows that, and newer releases refuse the gap.
+        replayed = {image.base, *(zxid for zxid in image.records if zxid > image.base)}
+        has_hole = any(zxid & 0xFFFFFFFF > 1 and zxid - 1 not in replayed for zxid in replayed - {image.base})
+        if starts_with_right_tree and not has_hole and (name not in offered or plan["doubts"]):
             yield f"missing choice: {name}"
 
 
