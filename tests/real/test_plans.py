@@ -229,5 +229,5 @@ def test_each_choice_after_a_lost_volume_gives_every_server_that_folders_tree(tm
 @pytest.mark.usefixtures("installed_release")
 def test_a_plan_restores_servers_from_a_folder_that_was_set_aside(tmp_path, capsys) -> None:
     assert main(["record", str(tmp_path), "--first-seed", "179", "--sets", "1"]) == 0
-    assert main(["score", str(tmp_path)]) == 0, capsys.readouterr().out
+    assert main(["score", str(tmp_path), "--keep", "1:version-2.bak"]) == 0, capsys.readouterr().out
     assert "  179  restore" in capsys.readouterr().out

@@ -36,6 +36,7 @@ def build_parser() -> argparse.ArgumentParser:
         help="only one lost, damaged or lagging disk, and no later epoch; half use autopurge",
     )
     scorer.add_argument("--seed", type=int, nargs="+", help="only these sets")
+    scorer.add_argument("--keep", metavar="NAME", help="keep this folder wherever a choice is open")
     return parser
 
 
@@ -51,7 +52,7 @@ def main(arguments: list[str] | None = None) -> int:
     else:
         target, module = folder / "trials", trial
         sets = list_recordings(folder, OBSERVATION_NAME, options.seed)
-        plans = [trial.Request(int(each.name), each) for each in sets]
+        plans = [trial.Request(int(each.name), each, options.keep) for each in sets]
     for line in run_plans(target, plans, jar_dirs, options.jobs, module.__name__):
         print(line, flush=True)  # noqa: T201
     return int(module is trial and not score(folder, target, options.seed))

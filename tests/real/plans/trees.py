@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import posixpath
 import shutil
 import subprocess
@@ -13,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from kazoo.protocol.states import ZnodeStat
 
-from tests.real.diagnosis.cluster import JAVA_OPTIONS
 from tests.real.diagnosis.disk import read_log
 from tests.real.diagnosis.session import BALLAST
+from zabcheck.implementation.local.apache import build_java_command
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -80,8 +79,8 @@ def load_trees(folders: Mapping[str, Sequence[Path]], jars: Sequence[Path]) -> d
         copies = {name: Path(scratch, str(index)) for index, name in enumerate(folders)}
         for name, copy in copies.items():
             copy_intact_files(folders[name], copy / "version-2")
-        options = [*JAVA_OPTIONS, "-XX:TieredStopAtLevel=1", "-Dzookeeper.extendedTypesEnabled=true"]
-        command = ["java", *options, "-cp", os.pathsep.join(map(str, jars)), PROGRAM, *copies.values()]
+        java = build_java_command(scratch, "", jars)[:-2]  # a server's command, without its class and zoo.cfg
+        command = [*java, "-Dzookeeper.extendedTypesEnabled=true", PROGRAM, *copies.values()]
         subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
         results = {name: copy / "tree" for name, copy in copies.items()}
         return {name: FolderTree.parse(path.read_text()) for name, path in results.items() if path.exists()}

@@ -48,6 +48,8 @@ PATIENCE = 60
 class Request:
     seed: int
     folder: Path
+    kept: str | None = None
+    """the folder to keep if a choice is open, instead of the one that `choose` returns"""
 
     def __str__(self) -> str:
         return f"set {self.seed}"
@@ -315,7 +317,7 @@ def main(job: Job) -> None:
         folders = load_trees(list_folders(homes), servers[stopped.members[0]].release.jars)
         trial.false_counts = find_false_counts(plan, folders)
     if trial.needs_choice and trial.choices:
-        trial.kept = choose(plan, job.plan.seed, has_one_fault=stopped.has_one_fault)
+        trial.kept = job.plan.kept or choose(plan, job.plan.seed, has_one_fault=stopped.has_one_fault)
         plan = ask(job.target / "keep.txt", *check, "--keep", trial.kept).report["plan"]
     trial.is_alternative = bool(plan["alternative"] and job.plan.seed % 2)
     try:
