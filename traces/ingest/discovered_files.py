@@ -47,6 +47,8 @@ class DiscoveredFiles:
     unrecognized: list[str] = field(default_factory=list)
     # The ``unrecognized`` files that begin like a transaction log or a snapshot, or like an archive without a suffix.
     renamed_data: list[str] = field(default_factory=list)
+    # The ``unrecognized`` files that have no content.
+    empty_files: set[str] = field(default_factory=set)
     # The transaction logs and snapshots that are renamed or have an unknown compression, with their servers.
     unread_data: dict[str, int | None] = field(default_factory=dict)
     # The ``unrecognized`` and ``skipped`` files that are evidently Jepsen histories.

@@ -16,6 +16,7 @@ from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.storage import Files
+from zabcheck.traces.disks.recovery import MIN_TEST_COUNTER
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
@@ -38,6 +39,15 @@ class Span(NamedTuple):
         return Txn(RecordedZxid(*unpack_zxid(self.last)), f"last of {self.length:,}")
 
 
+def _list_test_starts(disk: Disk) -> Iterator[int]:
+    """Yield the zxids with which a server begins an epoch near its end, as in a test of the rollover."""
+    previous = disk.snapshot_zxid
+    for run in disk.runs:
+        if get_epoch(run.first) > get_epoch(previous) and get_counter(run.first) >= MIN_TEST_COUNTER:
+            yield run.first
+        previous = max(previous, run.last)
+
+
 class Ranges:
     """The ranges of a set of disks, in zxid order. Equal zxids must have equal data."""
 
@@ -56,6 +66,7 @@ class Ranges:
         self._snapshots = {disk: History(disk.covered_zxid, links) for disk in disks}
         fixed = {zxid for disk in disks for zxid in (disk.covered_zxid, disk.last_zxid)}
         ends = fixed | {zxid for run in runs for zxid in (run.first - 1, run.last)}
+        ends -= {zxid - 1 for disk in disks for zxid in _list_test_starts(disk)} - fixed
         ends |= {link.before for link in links.values()}
         self.spans = list(self._merge(sorted(filter(get_counter, ends)), fixed))
 
