@@ -152,8 +152,9 @@ def _is_plan_the_action(
 ) -> bool:
     """Return whether the plan replaces a step. A restart remains only if the plan permits it at any time."""
     order = plan.procedure.start_order if plan.procedure else ()
-    if plan.needs_choice and step and not step.changes_server and _preserve_data(outcome, facts):
-        return False  # the copies of lost writes must be saved before any choice
+    is_merely_unverified = plan.needs_choice and not (plan.suspects_harm or plan.restart.unaccepted_drops)
+    if is_merely_unverified and step and not step.changes_server and _preserve_data(outcome, facts):
+        return False  # the step saves the copies of lost writes, and starts no server
     if plan.changes_files or order[1:] or (step and step.kind in PLANNED):
         return True
     if step and step.changes_server:

@@ -42,7 +42,7 @@ class Hosts:
         self._replaced: set[int] = set()
         # Equal changes give equal files, so that each distinct disk is read once.
         self._make_file = cache(source_from_bytes)
-        self._disks = {frozenset(disk.files): disk for disk in ensemble.supplied}
+        self._disks = {frozenset(disk.files): disk for disk in ensemble.supplied if disk.is_sound}
         for sid, disk in ensemble.found.items():
             for file in disk.files:
                 self._folders[sid, self._find_folders(sid).locate(file.basename)][

@@ -121,7 +121,7 @@ def test_a_lost_path_stays_text_or_is_redacted(is_redacted, tmp_path, capsys):
     leader = Leader()
     leader.start_epoch(0)
     leader.commit(leader.create(HOSTILE_PATH))
-    options = ("--html", tmp_path / "r.html", *["--redact"] * is_redacted)
+    options = ("--verbose", "--html", tmp_path / "r.html", *["--redact"] * is_redacted)
     output, report = run_validate(capsys, tmp_path, write_empty_quorum(tmp_path / "disks", leader), *options)
     path = "/path-1" if is_redacted else HOSTILE_PATH
     assert report["losses"][0]["paths"] == [path]
