@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.model.zookeeper.catalog.versions import NUMBERED_RELEASES
+from zabcheck.traces.disks.equal_records import replays_reused_zxid
 from zabcheck.traces.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.real_loads import LOAD_SETTINGS, LoadRequest, compare_load
@@ -73,6 +74,10 @@ class DirectoryLoads:
         runs = [] if last == until else list(chain(*self._list_peer_runs(last, until)))
         end = max(last, _find_end(runs, last))
         return own + (find_segments(last + 1, min(end, until or end), runs) or [])
+
+    def has_reused_zxid(self) -> bool:
+        """Return whether the logs have different records with one zxid."""
+        return replays_reused_zxid([each.run for each in select_segments(self._logs, 0)], 0)
 
     def _is_suspect(self, zxid: int) -> bool:
         return may_load_wrongly(self._scan(self._find(zxid)), partial(self._select_with_diff, zxid))

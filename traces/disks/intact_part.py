@@ -39,4 +39,4 @@ def read_intact_part(reader: DiskReader, disk: Disk) -> Disk | None:
     part = reader.read(disk.server, [files[name] for name in files if name not in omitted], is_changed=True)
     if not (part.is_sound and part.last_zxid):
         return None
-    return replace(part, kind=DiskKind.RESTORED, repair=tuple(sorted({*omitted, *disk.repair})), cut=cut)
+    return replace(part, kind=DiskKind.RESTORED, repair=tuple(sorted(omitted)), cut=cut)

@@ -25,7 +25,7 @@ from zabcheck.model.zookeeper.catalog.versions import (
     version_key,
 )
 from zabcheck.traces.disks.loader import get_loader
-from zabcheck.traces.disks.recovery import fail_at_log, is_logged_since, predict_recovery
+from zabcheck.traces.disks.recovery import fail_at_log, find_step_back, is_logged_since, predict_recovery
 from zabcheck.traces.event import ElectionBegan, Loaded, Missing, Refused, SnapshotTaken, Started
 from zabcheck.traces.history.load_failures import PATTERN_BY_START_FAILURE, find_load_failure
 from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
@@ -153,7 +153,12 @@ class _Build:
 
     def predict(self, directory: DataDirectory) -> Recovery:
         """Return the prediction, except where the real build contradicts it."""
-        predicted = self._add_faults(self._predict_from_files(directory), directory)
+        predicted = self._predict_from_files(directory)
+        step_back = None if predicted.reason else find_step_back(predicted, directory)
+        # Other records with those zxids undo nothing. They are a second history, which the rules report.
+        if step_back and not (self.loads and self.loads.has_reused_zxid()):
+            predicted = step_back
+        predicted = self._add_faults(predicted, directory)
         if not (self.real and self.loads and self.release):
             return predicted
         lenient = predict_recovery(self.server, directory, self.release, is_lenient=True)

@@ -114,7 +114,7 @@ def _replay_logs(recovery: Recovery, directory: DataDirectory, zxid: int, releas
     """Replay the logs on the snapshot named after ``zxid``, and note the first place where transactions are missing."""
     logs = directory.logs
     first_read = max(bisect_right(logs, zxid, key=lambda log: log.zxid) - 1, 0)
-    previous, loss = recovery.snapshot, _find_step_back(recovery, directory, zxid)
+    previous, loss = recovery.snapshot, None
     # The last log with intact records that recovery ignores, and has not found elsewhere since.
     ignoring: LogSummary | None = None
     for log in logs[first_read:]:
@@ -142,8 +142,8 @@ def _replay_logs(recovery: Recovery, directory: DataDirectory, zxid: int, releas
     return replace(loss or _find_lost_end(recovery, directory, zxid), zxid=Hex(zxid))
 
 
-def _find_step_back(recovery: Recovery, directory: DataDirectory, start: int) -> Recovery | None:
-    """Return the recovery with a gap if some records repeat earlier ones, and end before those do.
+def find_step_back(recovery: Recovery, directory: DataDirectory) -> Recovery | None:
+    """Return the recovery with a gap if some records have earlier zxids again, and end before those do.
 
     ZooKeeper applies them again, which undoes the writes in between. Of two logs with one zxid in their names, either
     may come first, so no prediction is made for them.
@@ -151,7 +151,8 @@ def _find_step_back(recovery: Recovery, directory: DataDirectory, start: int) ->
     if directory.has_duplicate_logs:
         return None
     runs = [(log.name, first, last) for log in directory.logs for first, last in log.runs]
-    highest = start
+    snapshot = directory.newest_valid_snapshot
+    highest = start = int(snapshot.event.zxid) if snapshot else 0
     for (name, _, last), (_, following, _) in pairwise([*runs, ("", 0, 0)]):
         if start < highest and last < highest and following != last + 1:
             reason = f"{name}: it repeats earlier transactions, so a start undoes or skips those up to {highest:#x}"

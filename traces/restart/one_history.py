@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.chain import Chain
+from zabcheck.traces.disks.forks import list_different_records
 from zabcheck.traces.disks.gaps import find_contradicted_end
 from zabcheck.traces.restart.doubts import compare_logs
 from zabcheck.traces.restart.one_tree import compare_snapshots
@@ -46,6 +47,7 @@ def find_failed_condition(
     chain, holders = Chain.join(folders), list_holders(folders, starting)
     failures = concatenate(
         compare_logs(folders),
+        _list_reused_zxids(folders),
         _list_holes(chain),
         _check_epochs(folders, holders, chain, quorums),
         () if holders else [Doubt(DoubtKind.NO_WHOLE_DISK, detail=f"{chain.end:#x}")],
@@ -64,6 +66,13 @@ def list_holders(folders: Sequence[Disk], starting: Sequence[Disk]) -> list[Disk
         for disk in starting
         if disk.is_sound and _loads_all(disk, chain) and known <= {*ranges.list_history(disk)}
     ]
+
+
+def _list_reused_zxids(folders: Sequence[Disk]) -> Iterator[Doubt]:
+    """Yield the zxids that stand for two transactions within one folder."""
+    for folder in folders:
+        for zxid in list_different_records(folder, folder):
+            yield Doubt(DoubtKind.DIFFERENT_DATA, (folder.server,), f"transaction {zxid:#x}")
 
 
 def _list_holes(chain: Chain) -> Iterator[Doubt]:

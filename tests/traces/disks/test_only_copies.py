@@ -89,7 +89,7 @@ def test_the_only_complete_tree_is_on_a_disk_with_other_damage(tmp_path):
         ("/lost",),
     )
     assert (wiped.verdict, summarize_question(wiped)) == ("incomplete", ("later file", ["2", "3"]))
-    assert summarize_copy(check(tmp_path, keep="1").plan.procedure) == (1, (1, 2, 3), 7)
+    assert summarize_copy(check(tmp_path, keep="1").plan.procedure) == (1, (2, 3, 1), 7)
 
 
 def test_the_only_complete_tree_stays_down(tmp_path):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from tests.compatibility.plan_client import change_files
 from tests.traces.restart.drawn.loader import Image
-from tests.traces.restart.test_search import check
+from tests.traces.restart.test_search import check, mark_defect
 from zabcheck.reports.commands.plan import serialize_plan
 
 
@@ -21,11 +21,11 @@ class Kept(NamedTuple):
 def ask(folder, **options):
     """Require that there is no pass and no step. Return the failed condition, and the choices of each row."""
     result = check(folder, **options)
-    plan, rows = result.plan, [row.names for row in result.plan.inventory if row.can_be_kept]
+    plan, rows = result.plan, [row for row in result.plan.inventory if row.can_be_kept]
     assert result.verdict != "holds"
     assert (plan.procedures, plan.doubts, plan.needs_choice) == ((), (), True)
-    assert sorted(each.name for each in plan.choices) == sorted(name for names in rows for name in names)
-    return plan.unverified.kind, [" ".join(names) for names in rows]
+    assert sorted(each.name for each in plan.choices) == sorted(name for row in rows for name in row.names)
+    return plan.unverified.kind, [" ".join(row.names) + mark_defect(row) for row in rows]
 
 
 def keep(folder, name, **options):

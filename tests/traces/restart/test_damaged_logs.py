@@ -48,6 +48,12 @@ def test_a_repetition_that_undoes_nothing_passes(server, tmp_path):
     assert check(write_ensemble(tmp_path, [server] * 3)).verdict == "holds"
 
 
+def test_a_single_server_with_two_records_of_one_zxid_is_not_verified(tmp_path):
+    files = {"log.100000004": encode_log(EIGHT[3:], cxid=9)}
+    write_ensemble(tmp_path, [Server(EIGHT, 1, files=files)])
+    assert summarize_question(check(tmp_path)) == ("different data", ["1"])
+
+
 def test_an_earlier_copy_of_a_log_is_not_healthy_although_the_logs_end_with_a_leader(tmp_path):
     for name, files in (("clean", {}), ("copied", {"log.100000001.orig": encode_log(EIGHT[:5])})):
         write_server_logs(
@@ -63,7 +69,7 @@ def test_the_records_before_the_damage_can_be_kept(damage, tmp_path):
     log[intact : intact + len(damage)] = damage
     write_ensemble(tmp_path, [Server(EIGHT[:2], 1), Server(), Server(EIGHT, 1, files={"log.100000001": log})])
     result = check(tmp_path)
-    assert summarize_question(result) == ("lost quorum", ["1", "3"])
+    assert summarize_question(result) == ("lost quorum", ["1", "3 (damaged end)"])
     assert (result.plan.inventory[-1].defect, result.plan.inventory[-1].last_zxid) == (
         "damaged end",
         EIGHT[5],

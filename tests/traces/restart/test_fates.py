@@ -248,10 +248,10 @@ def test_a_disk_without_the_snapshot_of_its_snap_is_replaced(tmp_path):
 
 
 @pytest.mark.slow
-def test_such_a_disk_is_no_choice_if_that_snapshot_hid_a_discarded_tail(tmp_path):
+def test_such_a_disk_is_suspected_if_that_snapshot_hid_a_discarded_tail(tmp_path):
     server = Server(ALL + LATER[4:], 2, files={"snapshot.100000004": b""})
     write_ensemble(tmp_path, [Server(LATER, 2), Server(LATER, 2), server])
-    assert ask(tmp_path, release="3.4.14") == (OMITTED, ["1 2"])
+    assert ask(tmp_path, release="3.4.14") == (OMITTED, ["1 2", "3 (suspected gap)"])
 
 
 def test_a_corrupt_file_name_does_not_hide_the_epoch_of_its_disk(tmp_path):

@@ -137,7 +137,7 @@ def test_a_write_without_a_record_fails_the_digests(tmp_path):
     ("parent", "has_digests", "has_snapshot", "expected"),
     [
         ("/q", False, False, ("no whole disk", ["1 2"])),
-        ("/q", True, True, ("unseen commits", ["1 2"])),
+        ("/q", True, True, ("unseen commits", ["1 2", "3 (suspected gap)"])),
         ("", True, True, ("failed digest", ["1 2", "3"])),
         ("", False, True, (OMITTED, ["1 2", "3"])),
     ],
@@ -162,7 +162,7 @@ def test_one_disk_does_not_prove_that_the_records_before_its_lost_snap_were_kept
     leader.start_epoch(first[0])
     second = create_nodes(leader, "/b", "/c", "/d")
     write_parts(tmp_path, leader, *[(second[1], second)] * 2, (0, first, second))
-    assert ask(tmp_path) == (name_mismatch(has_digests), ["1 2"] if has_digests else ["1 2", "3"])
+    assert ask(tmp_path) == (name_mismatch(has_digests), ["1 2", "3 (suspected gap)" if has_digests else "3"])
 
 
 def test_a_disk_with_superseded_records_is_not_joined_to_a_restored_quorum(tmp_path):
@@ -181,7 +181,7 @@ def test_a_disk_that_skips_an_epoch_is_not_copied_over_purged_ones(has_discarded
     leader.start_epoch(leader.commit(leader.set_data("/a", b"acknowledged")))
     third = [leader.commit((-1, bytes(4))) for _ in range(2)]
     write_parts(tmp_path, leader, *[(third[0], third)] * 2, (0, first[: 1 + has_discarded], third))
-    assert ask(tmp_path) == (name_mismatch(has_digests), ["1 2"])
+    assert ask(tmp_path) == (name_mismatch(has_digests), ["1 2", "3 (suspected gap)"])
     assert keep(tmp_path, "1")[:2] == ("incomplete", get_data(leader.tree))
 
 
@@ -279,7 +279,7 @@ def test_a_damaged_snapshot_that_is_ahead_of_all_logs_is_no_pass(is_logged_elsew
     if is_logged_elsewhere:
         assert check(tmp_path).verdict == "holds"
     else:
-        assert ask(tmp_path) == ("later file", ["1 2"])
+        assert ask(tmp_path) == ("later file", ["1 2", "3 (damaged end)"])
 
 
 def write_idle_snapshot(home, leader):

@@ -159,7 +159,7 @@ def test_a_disk_that_is_not_the_recorded_one_is_not_replaced(change, homes, capf
 @pytest.mark.parametrize(("name", "choice"), [("version-2", "3"), ("version-2.bak", "3:version-2.bak")])
 def test_a_copy_of_whole_folders_passes_despite_stray_files(name, choice, homes):
     for folder in [*homes[3].glob("*/version-2")]:
-        (folder / "log.sha256").touch()
+        (folder / "log.sha256").write_text("checksums")
         folder.rename(folder.with_name(name))
     _, copy, rename, *_ = request_steps(homes[1].parent, keep=choice)
     for each in copy["operations"]:

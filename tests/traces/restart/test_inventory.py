@@ -87,12 +87,18 @@ def test_a_line_abbreviates_the_paths_and_says_why_a_folder_cannot_be_kept(tmp_p
 
 
 @pytest.mark.parametrize(
-    "lost", [Server(), Server(ALL, 1, files={"log.100000001": CORRUPT_LOG})], ids=["empty", "unreadable"]
+    ("lost", "rows"),
+    [
+        (Server(), ["Keep 3", "Unusable"]),
+        (Server(ALL, 1, files={"log.100000001": CORRUPT_LOG}), ["Keep 1 or 2", "Keep 3"]),
+    ],
+    ids=["empty", "unreadable"],
 )
-def test_a_lost_quorum_says_first_to_look_for_a_backup(lost, tmp_path):
+def test_a_lost_quorum_says_first_to_look_for_a_backup(lost, rows, tmp_path):
     plan = check(write_ensemble(tmp_path, [lost, lost, Server(ALL, 1)])).plan
     fields = dict(list_plan_fields(plan))
     assert (plan.unverified.kind, plan.unverified.servers) == ("lost quorum", (1, 2))
-    assert [*fields] == ["Undecided", "Action", "Otherwise", "Keep 3", "Unusable"]
+    assert [*fields] == ["Undecided", "Action", "Otherwise", *rows]
     assert fields["Action"].startswith("first look for a backup")
-    assert fields["Unusable"].startswith("1 and 2: ")
+    assert plan.inventory[0].names == ("1", "2")
+    assert plan.inventory[0].defect == ("damaged end" if lost.history else "empty")

@@ -24,14 +24,13 @@ def write_shared_gap(folder, has_digests, *, has_gap=True):
 
 
 @both
-def test_a_gap_that_all_disks_share_has_no_steps_until_a_backup_fills_it(has_digests, tmp_path):
+def test_a_gap_that_all_disks_share_is_named_and_a_backup_fills_it(has_digests, tmp_path):
     leader, first = write_shared_gap(tmp_path, has_digests)
-    result = check(tmp_path)
-    assert (result.verdict, result.plan.procedures, result.plan.choices) == ("incomplete", (), ())
-    assert [each.kind for each in result.plan.reasons] == ["lost quorum", "gap"]
+    assert ask(tmp_path) == ("lost quorum", ["1 2 3 (suspected gap)"])
+    assert check(tmp_path, keep="1").verdict == "incomplete"
     leader.write_snapshot(tmp_path / "s1/backup", 0)
     leader.write_log(tmp_path / "s1/backup", first)
-    assert ask(tmp_path) == ("lost quorum", ["1:backup"])
+    assert ask(tmp_path) == ("lost quorum", ["1 2 3 (suspected gap)", "1:backup"])
     name = build_folder(tmp_path, "s1/backup/version-2/*", "s2/version-2/log.200000001")
     kept = keep(tmp_path, name)
     assert (kept.verdict != "holds", kept.tree) == (True, get_data(leader.tree))
@@ -77,17 +76,19 @@ def test_logs_that_continue_a_disk_with_a_discarded_tail_are_not_joined_to_it(ha
         write_parts(tmp_path, leader, (0, second), (0, second), (0, first))
         for snapshot in tmp_path.glob("s[12]/version-2/snapshot.0"):
             snapshot.unlink()
-    assert ask(tmp_path) == ((OMITTED, ["1 2"]) if has_snapshots else ("no whole disk", ["3"]))
+    assert ask(tmp_path) == (
+        (OMITTED, ["1 2", "3 (suspected gap)"]) if has_snapshots else ("no whole disk", ["3"])
+    )
 
 
 @both
-def test_a_disk_that_skips_the_end_of_an_epoch_is_no_choice(has_digests, tmp_path):
+def test_a_disk_that_skips_the_end_of_an_epoch_is_suspected(has_digests, tmp_path):
     """No version shows the gap, but the logs of a quorum do."""
     first = create_nodes(leader := Leader(has_digests=has_digests), "/a")
     leader.start_epoch(lost := leader.commit(leader.set_data("/a", b"acknowledged")))
     second = create_nodes(leader, "/b", "/c")
     write_parts(tmp_path, leader, (0, first, [lost], second[:1]), (0, first, [lost]), (0, first, second))
-    assert ask(tmp_path) == (OMITTED, ["1", "2"])
+    assert ask(tmp_path) == (OMITTED, ["1", "2", "3 (suspected gap)"])
     name = build_folder(tmp_path, "s2/version-2/*.*", "s3/version-2/log.200000001")
     assert keep(tmp_path, name).tree == get_data(leader.tree)
 
@@ -110,14 +111,14 @@ def test_the_records_of_a_damaged_disk_are_not_given_up_unasked(damage, kept, ki
     write_parts(tmp_path, leader, (0, logs[0]), (0, logs[0]), (0, *logs))
     for log in (tmp_path / "s3/version-2").glob("log.*") if damage != "deleted" else ():
         log.write_bytes(log.read_bytes().replace(b"/n%02d" % kept, b"/bad"))
-    assert ask(tmp_path) == (kind, ["1 2"])
+    assert ask(tmp_path) == (kind, ["1 2"] if damage == "deleted" else ["1 2", "3 (damaged end)"])
 
 
 def test_the_records_after_a_wrong_checksum_in_a_copy_need_a_choice(tmp_path):
     damaged = Server(ALL, 1, files={"log.100000001": (log := bytearray(encode_log(ALL)))})
     log[log.index(SOME[1].to_bytes(8)) + 9] ^= 1
     folder = add_copy(write_ensemble(tmp_path / "r", [Server(SOME, 1)] * 3), 3, damaged)
-    assert ask(folder) == ("later file", ["1 2 3"])
+    assert ask(folder) == ("later file", ["1 2 3", "3:version-2.bak (damaged end)"])
 
 
 CHANGES = {"create": ("create", "/p/old"), "data": ("set_data", "/p", b"old")}

@@ -134,7 +134,7 @@ def test_a_plan_names_a_torn_record_even_if_the_server_would_skip_it(is_fatal, t
 def test_a_log_is_not_cut_before_an_intact_record(tmp_path):
     damaged = tear(SOME, following=ALL[4:])
     result = check(write_ensemble(tmp_path / "two", [Server(SOME[:2], 1), damaged, damaged]))
-    assert summarize_question(result) == ("lost quorum", ["1"])
+    assert summarize_question(result) == ("lost quorum", ["1", "2 (damaged end)", "3 (damaged end)"])
     assert list_changes(check(tmp_path / "two", keep="1").plan.procedure) == [
         ("copy", 2, 3),
         ("set aside", 2, 3),
@@ -180,7 +180,7 @@ def test_a_disk_with_a_later_epoch_than_all_readable_logs_is_not_replaced(tmp_pa
     ahead = Server(ALL + later, 2, files={"log.200000001": b"damaged!" + encode_log(later)[8:]})
     result = check(write_ensemble(tmp_path, [Server(ALL, 1), Server(ALL, 1), ahead]))
     assert (summarize_question(result), result.plan.unverified.servers) == (
-        ("unseen commits", ["1", "2"]),
+        ("unseen commits", ["1", "2", "3 (damaged end)"]),
         (3,),
     )
 

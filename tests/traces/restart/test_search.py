@@ -35,7 +35,13 @@ def summarize_question(result):
     plan = result.plan
     assert (result.verdict != "holds", plan.procedures, plan.doubts) == (True, (), ())
     assert plan.unverified in result.restart.limitations
-    return plan.unverified.kind, [choice.name for choice in plan.choices]
+    marks = {name: mark_defect(row) for row in plan.inventory for name in row.names}
+    return plan.unverified.kind, [choice.name + marks[choice.name] for choice in plan.choices]
+
+
+def mark_defect(row):
+    """Return the warning with which a folder is offered, if it may lack some of its own transactions."""
+    return f" ({row.defect})" if row.defect in ("damaged end", "suspected gap") else ""
 
 
 def summarize_copy(procedure):
@@ -300,7 +306,7 @@ def test_records_that_a_server_ignores_may_be_commits(tmp_path):
     files = {"log.100000001": encode_log(SOME), "log.100000005": data[:16] + bytes(20) + data[36:]}
     folder = write_ensemble(tmp_path, [Server(SOME, 1), Server(), Server(ALL, 1, files=files)])
     assert list_doubts(result := check(folder)) == [("lost quorum", (2, 3))]
-    assert summarize_question(result) == ("lost quorum", ["1"])
+    assert summarize_question(result) == ("lost quorum", ["1", "3 (damaged end)"])
     assert check(folder, wipe=3).restart.limitations == result.restart.limitations
 
 

@@ -100,8 +100,8 @@ def test_a_probe_shows_that_a_snap_has_superseded_a_commit(tmp_path):
     probe(tmp_path, ALL[-1], "srvr-before.txt", s3="leader")
     probe(tmp_path, 0, s1=None, s2=None, s3=None)
     outcome = validate(tmp_path)
-    assert (outcome.status, outcome.plan.procedures) == ("data loss", ())
-    assert outcome.advice.kind is AdviceKind.CHOOSE_DATA
+    assert (outcome.status, outcome.plan, outcome.is_plan_deferred) == ("data loss", None, True)
+    assert outcome.advice.kind is AdviceKind.COPY_DATA_DIRECTORIES
 
 
 @pytest.mark.parametrize("skips_epoch_end", [True, False])

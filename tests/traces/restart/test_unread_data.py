@@ -38,7 +38,7 @@ def test_a_file_that_may_have_later_data_withholds_the_plan(name, content, reaso
     (folder / "s1" / name).write_bytes(content)
     monkeypatch.chdir(folder)
     for result in map(check, (folder, ".")):
-        reasons = [each.kind for each in result.plan.reasons]
+        reasons = [each.kind for each in result.plan.doubts or result.plan.reasons]
         assert (result.verdict, result.plan.procedures, reasons) == ("incomplete", (), [reason])
 
 
