@@ -80,7 +80,9 @@ def needs_plan(
 
 def _shows_unlogged_writes(histories: Mapping[int, ServerHistory], disks: Mapping[int, DiskHistory]) -> bool:
     """Return whether a snapshot or a text log shows a transaction after all transaction logs."""
-    snapshots = [each.event for disk in disks.values() for each in disk.directory.snapshots]
+    stored = (each for disk in disks.values() for each in disk.directory.snapshots)
+    # A server has not acknowledged a snapshot that it was still receiving.
+    snapshots = [each.event for each in stored if not each.name.endswith(".tmp")]
     shown = (
         *(zxid or 0 for each in snapshots for zxid in (each.zxid, each.digest_zxid)),
         *(history.disk.durable_zxid for history in histories.values()),
