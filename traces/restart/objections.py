@@ -1,6 +1,6 @@
 """Finds the signs that the disks lack later writes. An ordinary failover leaves none, and no tree is built for them.
 
-Server logs and probes appear only here. They can prevent a plan without a choice, but never allow one.
+Server logs and probes can prevent a plan without a choice, but never allow one.
 """
 
 from __future__ import annotations

@@ -7,7 +7,7 @@ The records of all logs, sorted by zxid, are the *chain*. The files are one hist
 3. No folder began an epoch without a part of the chain.
 4. Some server's own disk loads the whole chain.
 5. Every valid snapshot, loaded or not, gives the same tree when the rest of the chain is replayed on it. The digests
-   match, and the records that precede all snapshots agree with that tree.
+   match, the versions continue into each epoch, and the records that precede all snapshots agree with that tree.
 
 Add no exception. A harmless failover and a lost disk can leave the same files, so neither may pass.
 """
