@@ -230,11 +230,9 @@ class DiskReader:
                 disks[sid] = replace(disk, kind=DiskKind.OLDER)
         return disks
 
-    def read_repaired(self, server: int, files: Sequence[Source], kind: DiskKind) -> Disk:
-        """Return the disk from files that the server does not have yet, after any repair. A sound one has this kind."""
-        disk = self._add_repaired(self.read(server, files, is_changed=True))
-        disk = disk.repaired or disk
-        return replace(disk, kind=kind) if disk.is_sound else disk
+    def read_copy(self, server: int, files: Sequence[Source]) -> Disk:
+        """Return the disk from files that the server does not have yet."""
+        return self._add_repaired(self.read(server, files, is_changed=True))
 
     def _add_repaired(self, disk: Disk) -> Disk:
         """Return the disk with the sound one that results from cutting off a torn record and moving files aside."""

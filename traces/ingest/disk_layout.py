@@ -88,15 +88,16 @@ class DiskLayout:
         with_snapshots, with_logs, with_epochs = (
             [name for name in kinds if kinds[name] == each] for each in ({SNAPSHOT}, {LOG}, set())
         )
+        pairs = [pair for pair in product(with_snapshots, with_logs) if _may_be_halves(*pair)]
         # A dataDir without snapshots still has the epoch files of the logs that were set aside with it.
-        namesakes = (
-            (data, logs)
-            for data, logs in product(with_epochs, with_logs)
-            if PurePosixPath(data).name == PurePosixPath(logs).name != DATA_FOLDER
+        pairs += (
+            pair
+            for pair in product(with_epochs, with_logs)
+            if _is_set_aside(pair[0]) and _may_be_halves(*pair)
         )
         joined, used = dict(self.copies), set[str]()
         for data, logs in sorted(
-            (*product(with_snapshots, with_logs), *namesakes),
+            pairs,
             key=lambda pair: -SequenceMatcher(None, pair[0], pair[1], autojunk=False).ratio(),
         ):
             if used.isdisjoint((data, logs)):
@@ -106,6 +107,17 @@ class DiskLayout:
                 ]
                 used |= {data, logs}
         return joined
+
+
+def _is_set_aside(folder: str) -> bool:
+    name = PurePosixPath(folder).name
+    return name.startswith(DATA_FOLDER) and name != DATA_FOLDER
+
+
+def _may_be_halves(data: str, logs: str) -> bool:
+    """Return whether two folders may be one copy. A renamed ``version-2`` belongs only to one with the same name."""
+    have_one_name = PurePosixPath(data).name == PurePosixPath(logs).name
+    return have_one_name or not (_is_set_aside(data) or _is_set_aside(logs))
 
 
 class Guess(NamedTuple):

@@ -54,9 +54,7 @@ class _Group:
 def take_inventory(ensemble: StoppedEnsemble) -> Inventory:
     """Return a row for each group of equal folders, and the folders that can be kept."""
     names = _name_folders(ensemble)
-    usable = {
-        disk: ensemble.unmarked.get(disk) or read_intact_part(ensemble.reader, disk) or disk for disk in names
-    }
+    usable = {folder: _find_usable(ensemble, folder) for folder in names}
     # Only the trees of one call can be compared.
     trees = build_trees(*(disk.tree_input for disk in usable.values()))
     groups: list[_Group] = []
@@ -76,7 +74,7 @@ def take_inventory(ensemble: StoppedEnsemble) -> Inventory:
 
 def _name_folders(ensemble: StoppedEnsemble) -> dict[Disk, str]:
     """Return the value of ``--keep`` for each disk, and for each copy that has data."""
-    names = {disk: str(sid) for sid, disk in ensemble.repaired.items()}
+    names = {disk: str(sid) for sid, disk in ensemble.disks.items()}
     for sid, disk in ensemble.found.items():
         if disk.last_zxid and not ensemble.disks[sid].is_as_found:
             names[disk] = f"{sid} (as found)"
@@ -89,16 +87,29 @@ def _name_folders(ensemble: StoppedEnsemble) -> dict[Disk, str]:
     return names
 
 
+def _find_usable(ensemble: StoppedEnsemble, folder: Disk) -> Disk:
+    """Return the disk that ``--keep`` would give every server, or else the folder as it is."""
+    disk = (
+        ensemble.unmarked.get(folder)
+        or folder.repaired
+        or read_intact_part(ensemble.reader, folder)
+        or folder
+    )
+    return replace(disk, kind=DiskKind.RESTORED) if folder in ensemble.copies and disk.is_sound else disk
+
+
 def _describe(ensemble: StoppedEnsemble, folder: Disk, disk: Disk, rebuilt: RebuiltTree) -> InventoryRow:
-    """Return the facts about ``disk``, which is the folder or its intact part."""
+    """Return the facts about a folder, of which ``disk`` is the usable form."""
     zxid, tree = disk.covered_or_logged_zxid, rebuilt.tree.packed
-    if folder not in ensemble.copies and folder not in ensemble.repaired.values():
+    if folder not in ensemble.copies and folder not in ensemble.disks.values():
         defect: Defect | None = Defect.REMOVED
     elif folder in ensemble.unmarked:
         defect = Defect.SUSPECTED_GAP
+    elif disk.is_sound and not (folder.repaired or folder).is_sound:
+        defect = Defect.DAMAGED_END
     else:
-        defect = _find_defect(disk, rebuilt) if disk is folder else Defect.DAMAGED_END
-    row = InventoryRow((), disk.current_epoch, defect)
+        defect = _find_defect(disk, rebuilt)
+    row = InventoryRow((), folder.current_epoch, defect)
     if not disk.last_zxid:
         return row
     count = len(tree) + _count_unstored(ensemble.recording.members.release)

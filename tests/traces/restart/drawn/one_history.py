@@ -16,10 +16,14 @@ def is_undamaged(oracle, image):
     """Return whether a folder starts with a right tree, and has lost no file other than by a purge."""
     has_valid_snapshots = image.snapshots.keys() == image.snapshot_files.keys()
     has_right_snapshots = all(VICTIM in znodes for txn, znodes in image.trees.items() if txn)
+    # A disk that has lost the snapshot of a SNAP keeps the epoch that it joined with it.
+    bases = [oracle.truth.histories[epoch.base] for epoch in image.epochs]
+    has_start_of_epoch = not bases or any(base <= image.history for base in bases)
     return (
         image.can_start
         and not image.has_damaged_epoch
         and has_valid_snapshots
+        and has_start_of_epoch
         and has_right_snapshots
         and oracle.is_sound(image)
         and not image.logged & oracle.truth.with_wrong_digest
