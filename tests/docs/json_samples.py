@@ -33,6 +33,7 @@ RUNS = {
     "check restart": "check restart --from lost-volume",
     "check restart choice": "check restart --from lost-volume --wipe 3",
     "check restart contested": "check restart --from contested",
+    "check restart kept": "check restart --from contested --keep 1",
     "check restart withheld": "check restart --from lost-volume --repair 3 --first 1,2",
     "check restart repaired": "check restart --from lost-volume --repair 3 --first 1,3",
     "sweep": f"check {ZAB} --servers 1,2 --engine interpreted",

@@ -159,12 +159,10 @@ def test_the_first_archive_restores_logs_that_were_on_no_claim(port):
     assert not [*Path("cluster/claims").rglob("log.*")]
     run(TEST_CLAIMS, status=1)
     run(MOUNT, STOP, TEST_CLAIMS, PLAN)
-    [name] = (each["name"] for each in read_plan()["choices"] if not each["loss"]["given_up"]["count"])
+    [name] = (each["name"] for each in read_plan()["choices"])
     assert "version-2.before" in name
     run("now=$(echo stopped.??????)", fill(KEEP, {"NAME": name}))
-    plan = read_plan()
-    [steps] = (each["steps"] for each in plan["choices"] if each["name"] == plan["kept"])
-    assert follow(steps) == [read_all_writes()] * 3
+    assert follow(read_plan()["steps"]) == [read_all_writes()] * 3
 
 
 def test_a_folder_without_a_claim_survives_every_deletion(port):

@@ -89,6 +89,11 @@ class InventoryRow:
             Defect.SUSPECTED_GAP,
         )
 
+    def has_diverged_from(self, other: InventoryRow) -> bool:
+        """Return whether the two rows have different trees after the same transaction."""
+        own, others = ((row.extra, row.missing, row.changed) for row in (self, other))
+        return self.last_zxid is not None and self.last_zxid == other.last_zxid and own != others
+
 
 @dataclass(frozen=True)
 class Choice:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from itertools import combinations
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.restart import FAILOVER_DOUBTS, START_ONLY_DOUBTS, DiskKind
@@ -218,8 +219,12 @@ class RecoveryPlan:
     @property
     def suspects_harm(self) -> bool:
         """Whether data may be lost or wrong. Files that are merely not verified do not suggest that."""
-        if self.unverified and self.unverified.kind not in FAILOVER_DOUBTS and self.kept is None:
-            return True
+        if self.unverified and self.kept is None:
+            have_diverged = any(
+                one.has_diverged_from(other) for one, other in combinations(self.inventory, 2)
+            )
+            if have_diverged or self.unverified.kind not in FAILOVER_DOUBTS:
+                return True
         return any(each.kind not in START_ONLY_DOUBTS for each in self.doubts)
 
     @property

@@ -75,10 +75,15 @@ def test_recording_has_the_same_outcome(path):
     assert assert_recordings_agree(path) is not None
 
 
+HEALTHY_SEED = 59  # few seeds leave all three disks sound
+
+
 @pytest.mark.slow
 @pytest.mark.long_cases("large")
 @pytest.mark.parametrize(
-    ("seeds", "compared", "different"), [(range(31, 39), 4, 0), (range(40), 25, 3)], ids=["small", "large"]
+    ("seeds", "compared", "different"),
+    [([*range(31, 39), HEALTHY_SEED], 4, 0), ([*range(40), HEALTHY_SEED], 25, 3)],
+    ids=["small", "large"],
 )
 def test_generated_ensembles_have_the_same_outcome(monkeypatch, seeds, compared, different):
     statuses, kinds, native_results = set(), set(), []
