@@ -77,7 +77,8 @@ def compare_snapshots(folders: Sequence[Disk], chain: Chain) -> Iterator[Doubt]:
 def _list_snapshots(folders: Sequence[Disk], chain: Chain) -> list[Snapshot]:
     """Return the valid snapshots, the oldest first.
 
-    A server that starts without data saves an empty tree. That is the start of the history only if the chain is whole.
+    A server that starts without data saves an empty tree. That is the start of the history only if the chain is whole,
+    or if a server would replay its logs on it.
     """
     snapshots = []
     for folder in folders:
@@ -91,7 +92,10 @@ def _list_snapshots(folders: Sequence[Disk], chain: Chain) -> list[Snapshot]:
     snapshots.sort(key=lambda each: each.start)
     empty = [each for each in snapshots if not each.start and _is_empty(each.source)]
     others = [each for each in snapshots if each not in empty]
-    if empty and (chain.start in (1, FIRST_ZXID) or not others):
+    usable = (folder.repaired or folder for folder in folders)
+    loaded = {disk.snapshot for disk in usable if disk.is_sound and disk.runs}
+    is_replayed_on = any(each.source in loaded for each in empty)
+    if empty and (chain.start in (1, FIRST_ZXID) or is_replayed_on or not others):
         return [empty[0]._replace(end=1), *others]
     return others
 

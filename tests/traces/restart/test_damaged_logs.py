@@ -3,9 +3,11 @@
 import pytest
 
 from tests.traces.outages import serving
+from tests.traces.replica_files import Leader
 from tests.traces.restart.ensembles import Server, encode_log, write_ensemble, zxids
-from tests.traces.restart.test_fates import write_server_logs
+from tests.traces.restart.test_fates import write_parts, write_server_logs
 from tests.traces.restart.test_search import check, summarize_copy, summarize_question
+from tests.traces.rules.test_replicas import create_nodes
 from zabcheck import validate
 
 pytestmark = pytest.mark.slow
@@ -78,3 +80,12 @@ def test_the_records_before_the_damage_can_be_kept(damage, tmp_path):
     assert summarize_copy(procedure)[:2] == (3, (1, 2, 3))
     cuts = [each for step in procedure.steps if step.kind == "truncate" for each in step.operations]
     assert [(each.size, ".new-z" in each.path) for each in cuts] == [(intact, True)] * 3
+
+
+def test_a_log_on_an_empty_tree_is_compared_with_the_other_snapshots(tmp_path):
+    """Server 1 has lost the log of epoch 1. No digest and no version shows that, and only one other tree does."""
+    first = create_nodes(leader := Leader(has_digests=False), "/a")
+    leader.start_epoch(first[0])
+    second = [leader.commit((-1, bytes(4)))]
+    write_parts(tmp_path, leader, (0, second), (second[0], second), (0, second))
+    assert summarize_question(check(tmp_path))[0] == "other tree"
