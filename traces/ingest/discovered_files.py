@@ -45,6 +45,8 @@ class DiscoveredFiles:
     itf_traces: list[Source] = field(default_factory=list)
     configurations: list[Source] = field(default_factory=list)
     unrecognized: list[str] = field(default_factory=list)
+    # The logs that have no line to read, such as the output of a server that logs only errors.
+    silent_logs: list[str] = field(default_factory=list)
     # The ``unrecognized`` files that begin like a transaction log or a snapshot, or like an archive without a suffix.
     renamed_data: list[str] = field(default_factory=list)
     # The ``unrecognized`` files that have no content.

@@ -301,6 +301,11 @@ def _make_empty_input_error(names: list[str], files: DiscoveredFiles, read_error
         return next((e for e in files.errors if str(e) == read_errors[0]), UsageError(read_errors[0]))
     if history := next(iter(files.jepsen_histories), None):
         return make_jepsen_error(history)
+    if files.silent_logs:
+        return UsageError(
+            f"{files.silent_logs[0]}: the server has logged nothing at the level INFO",
+            hint="turn on INFO logging; until then, `zabcheck collect` saves the data directories and probes",
+        )
     inputs = join_with_and(f"'{name}'" for name in names)
     others = [other for other in files.unrecognized if other not in names]
     found = f" (unrecognized: {', '.join(others[:3])}{', …' * (len(others) > 3)})" if others else ""

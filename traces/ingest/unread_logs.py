@@ -29,6 +29,7 @@ from zabcheck.traces.readers.logs.rotation import (
     is_superseded,
     sort_log_files,
 )
+from zabcheck.traces.readers.logs.silent_output import HEADER_PATTERN, NOTICE_PATTERN, is_silent_output
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -41,6 +42,8 @@ if TYPE_CHECKING:
 SAMPLE_BYTES = 1 << 16
 # At most this much is decoded to find the last timestamp of a file, or the end of one that is not seekable.
 MAX_DECODED_BYTES = 32 << 20
+# The warnings in a longer file are not examined.
+MAX_SILENT_BYTES = 1 << 20
 LOG_NAME_PATTERN = re.compile(r"\.(?:log|out)(?![a-z])", re.IGNORECASE)
 PRODUCT_NAME_PATTERN = re.compile("zookeeper|(?<![a-z])zk", re.IGNORECASE)
 LOG_WORD_PATTERN = re.compile("(?<![a-z])(?:logs?|out|journal)(?![a-z])", re.IGNORECASE)
@@ -48,9 +51,6 @@ OTHER_LOG_PATTERN = re.compile("(?<![a-z])(?:gc|audit)(?:log)?(?![a-z])", re.IGN
 CONTROL_PATTERN = re.compile(rb"[\0-\x06]")
 NON_TEXT_PATTERN = re.compile(rb"[^\t-~]")
 TIME_PATTERN = re.compile(rb"\d\d:\d\d:\d\d")
-HEADER_PATTERN = re.compile(rb"\d\d:\d\d:\d\d.{0,40}?\b(?:TRACE|DEBUG|INFO|WARN|ERROR)\b")
-# The rest of a stack trace that rotation has split, and the notices of the JVM and the start script.
-NOTICE_PATTERN = re.compile(rb"^(?:\s|$|Caused by: |Picked up |SLF4J|Using config)|VM warning|JMX enabled")
 
 
 class UnreadFiles:
@@ -72,6 +72,11 @@ class UnreadFiles:
         return self._is_named_dispensable(source) and not any(
             self._compare_times(source, read_preview(source, SAMPLE_BYTES))
         )
+
+    def is_silent(self, source: Source) -> bool:
+        """Return whether an unrecognized file is a server's log in which no line has a meaning to the rules."""
+        preview = read_preview(source, MAX_SILENT_BYTES)
+        return preview.is_complete and is_silent_output(preview.content)
 
     def is_older(self, log: Source) -> bool:
         """Return whether a small log has timestamps, and none is later than the logs of its server that were read."""

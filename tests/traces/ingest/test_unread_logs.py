@@ -11,7 +11,7 @@ import pytest
 
 from tests.traces.outages import promised_epoch, save, serving
 from tests.traces.readers.logs.scan_oracles import assert_scan_matches_plain_reader
-from zabcheck import validate
+from zabcheck import UsageError, validate
 from zabcheck.formats.streams.source import source_from_bytes, source_from_file
 from zabcheck.reports.text.status import describe_problem
 from zabcheck.traces.ingest.opening import open_recording
@@ -258,3 +258,46 @@ def test_broken_link_matters_only_as_a_server_log(home):
     (home / "zookeeper.log").rename(home / "zookeeper.log.1")
     (home / "zookeeper.log").symlink_to("nowhere")
     assert "zookeeper.log: the target of the symbolic link is missing" in describe_unusable(home)
+
+
+START = b"ZooKeeper JMX enabled by default\nUsing config: /conf/zoo.cfg\n"
+ENTRY_POINT = b"zookeeper 15:49:39.31 INFO  ==> ** Starting ZooKeeper **\n/opt/java/bin/java\n"
+NO_LOGGER = b"SLF4J: Defaulting to no-operation (NOP) logger implementation\n"
+WARNING = (
+    b"[2026-03-01 04:00:30,000] WARN No such ticket (org.apache.zookeeper.server.auth.Tickets)\n"
+    b"java.io.IOException: Broken pipe\n\tat a.B.run(B.java:1)\n"
+)
+SILENT = {
+    "start script": START,
+    "entry point": b"uid=1000(zookeeper)\n" + ENTRY_POINT + START,
+    "two starts": (ENTRY_POINT + START) * 2,
+    "no logger": NO_LOGGER,
+    "journal": b"Mar 01 04:00:00 a systemd[1]: Started zookeeper.\nMar 01 04:00:01 a java[7]: " + NO_LOGGER,
+    "warning": START + WARNING,
+    "only warnings": WARNING * 2,
+}
+
+
+@pytest.mark.parametrize("form", SILENT)
+def test_silent_output_is_a_log_without_lines(form, home):
+    (home / "zookeeper.log").write_bytes(SILENT[form])
+    recording = open_recording([str(home.parent)])
+    assert recording.files.silent_logs == [str(home / "zookeeper.log")]
+    assert (recording.read_errors, recording.files.unrecognized) == ((), [])
+    with pytest.raises(UsageError, match="logged nothing at the level INFO"):
+        open_recording([str(home)])
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        START + b"Killed\n",
+        START + WARNING + b"Segmentation fault\n",
+        START + b"java.io.IOException: No space left on device\n",
+        b"04:01:00 INFO lost the connection\n" + START,
+        ENTRY_POINT,
+    ],
+)
+def test_output_with_unknown_text_is_not_silent(content, home):
+    (home / "zookeeper.log").write_bytes(content)
+    assert "has no ZooKeeper log line" in describe_unusable(home)
