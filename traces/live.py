@@ -18,7 +18,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
 from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
-from zabcheck.traces.ingest.cut_lines import check_last_lines, drop_log_notes
+from zabcheck.traces.ingest.cut_lines import check_lines, describe_cut_line
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.opening import list_rotations
 from zabcheck.traces.ingest.recording import merge_by_wall_clock
@@ -197,7 +197,8 @@ class LiveValidator:
         for file in files:
             if file.scan:
                 file.scan.clear()
-        recording, found = _renew_cut_notes(self.recording, files), self.recording.files
+        self.recording = recording = _check_lines_again(self.recording, files)
+        found = recording.files
         if found.disks or found.histories or found.captures or found.event_files:
             recording = replace(recording, notes=(*recording.notes, ONLY_LOGS_FOLLOWED))
         return add_ingest_remarks(recording, self.compute_outcome(is_final=True))
@@ -226,7 +227,11 @@ class LiveValidator:
         return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)
 
 
-def _renew_cut_notes(recording: OpenRecording, logs: Sequence[ServerLog]) -> OpenRecording:
-    """Return the recording with notes on the lines that are cut off or invalid now. The logs may have grown."""
-    kept = drop_log_notes(recording.notes, logs, recording.redact_message)
-    return replace(recording, notes=(*kept, *map(recording.redact_message, check_last_lines((), logs))))
+def _check_lines_again(recording: OpenRecording, logs: Sequence[ServerLog]) -> OpenRecording:
+    """Return the recording with the lines that are cut off or invalid now. The logs may have grown."""
+    redact, errors = recording.redact_message, list[str]()
+    outdated = {redact(describe_cut_line(log)) for log in logs}
+    kept = (note for note in recording.notes if note not in outdated)
+    notes = (*kept, *map(redact, check_lines((), logs, errors)))
+    read_errors = tuple(dict.fromkeys((*recording.read_errors, *map(redact, errors))))
+    return replace(recording, notes=notes, read_errors=read_errors)

@@ -1,7 +1,7 @@
 """Finds the lines that the readers of event files and JSON logs skip: a cut last line, and a log's invalid JSON.
 
-A line of a JSON log that exceeds `MAX_LINE_BYTES` counts as invalid. A note gives the number of invalid lines, and the
-first of them.
+A cut last line is normal in the copy of a growing file, and gets a note. Any other line may be the one that shows a
+fault, so the log is unusable. A line of a JSON log that exceeds `MAX_LINE_BYTES` counts as invalid.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYT
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.files import ServerLog
@@ -40,60 +40,38 @@ HEAD_BYTES = 1 << 16
 _OBJECT_DECODER = msgspec.json.Decoder(msgspec.defstruct("AnyObject", ()))
 
 
-def check_last_lines(event_files: Sequence[Source], logs: Iterable[ServerLog]) -> list[str]:
-    """Return a note for each file whose last line is cut off, and for each log with invalid JSON.
+def check_lines(
+    event_files: Sequence[Source], logs: Iterable[ServerLog], read_errors: list[str]
+) -> list[str]:
+    """Return a note for each file whose last line is cut off, and append an error for each log with invalid JSON.
 
     Raises:
         UnreadableError: an export of ``zabcheck trace`` lacks its end.
     """
     cut_files = list(filter(ends_in_cut_event, event_files))
     check_exports(event_files, cut_files)
-    notes = list(map(_describe_cut_line, cut_files))
     log_files = {log.open: log for log in logs}.values()  # several servers may share a file
     for log in filter(_is_json_log, log_files):
-        notes += _check_json_log(log)
-    return notes
+        numbers, line_count = _find_invalid_lines(log)
+        if _ends_in_cut_log_line(log):
+            cut_files.append(log)
+            numbers = [number for number in numbers if number < line_count]
+        if isinstance(log, ExportedLog):
+            numbers = [log.row_numbers[number - 1] for number in numbers]
+        if numbers:
+            reason = "the line is invalid JSON, and may show a fault; copy the log again, or repair the line"
+            read_errors.append(str(UnreadableError(log.name, f"line {min(numbers)}", reason)))
+    return list(map(describe_cut_line, cut_files))
 
 
-def drop_log_notes(
-    notes: Iterable[str], logs: Iterable[ServerLog], redact: Callable[[str], str]
-) -> list[str]:
-    """Return the notes without those that `check_last_lines` gave for these logs, and that ``redact`` converted."""
-
-    def strip_numbers(note: str) -> str:
-        return note.rsplit(": ", 1)[0]
-
-    samples = (
-        note for log in logs for note in (_describe_cut_line(log), _describe_invalid_lines(log, 1, 1, 1))
-    )
-    outdated = {strip_numbers(redact(note)) for note in samples}
-    return [note for note in notes if strip_numbers(note) not in outdated]
-
-
-def _describe_cut_line(source: Source) -> str:
+def describe_cut_line(source: Source) -> str:
     return f"the last line of {source.name} is cut off"
-
-
-def _describe_invalid_lines(log: ServerLog, count: int, line_count: int, number: int) -> str:
-    return f"skipped invalid JSON in {log.name}: {count} of {line_count} lines, starting at line {number}"
-
-
-def _check_json_log(log: ServerLog) -> Iterator[str]:
-    """Yield the notes on the lines of a JSON log that the parser skips."""
-    numbers, line_count = _find_invalid_lines(log)
-    if _ends_in_cut_log_line(log):
-        yield _describe_cut_line(log)
-        numbers = [number for number in numbers if number < line_count]
-    if isinstance(log, ExportedLog):
-        numbers = [log.row_numbers[number - 1] for number in numbers]
-    if numbers:
-        yield _describe_invalid_lines(log, len(numbers), line_count, min(numbers))
 
 
 def _find_invalid_lines(log: ServerLog) -> tuple[list[int], int]:
     """Return the numbers of the invalid lines, and the number of all lines.
 
-    The scanner cannot count them, because it parses only the lines that have a keyword.
+    The scanner cannot find them, because it parses only the lines that have a keyword.
     """
     numbers, line_count = list[int](), 0
     with suppress(UnreadableError), log.open() as stream:  # its reader reports the error
@@ -101,9 +79,18 @@ def _find_invalid_lines(log: ServerLog) -> tuple[list[int], int]:
             report_reading()
             if not _has_only_plain_objects(chunk):
                 lines = enumerate(io.BytesIO(ANSI_ESCAPE_PATTERN.sub(b"", chunk)), line_count + 1)
-                numbers += (number for number, line in lines if is_invalid_json_line(line[:MAX_LINE_BYTES]))
+                numbers += (number for number, line in lines if _is_invalid(line[:MAX_LINE_BYTES]))
             line_count += count_lines(chunk) + (not chunk.endswith(b"\n"))
     return numbers, line_count
+
+
+def _is_invalid(line: bytes) -> bool:
+    """Return whether a line is a damaged object, even one that is too short or too garbled to have a whole key."""
+    if is_invalid_json_line(line):
+        return True
+    text = line.strip()
+    is_end = text.endswith(b"}") and text.count(b"}") > text.count(b"{")
+    return not is_complete_json_line(line) and (is_end or text.startswith(b"{"))
 
 
 def _has_only_plain_objects(chunk: bytes) -> bool:
@@ -123,9 +110,14 @@ def ends_in_cut_event(source: Source) -> bool:
 
 
 def _is_json_log(log: ServerLog) -> bool:
+    """Return whether there is an object near the start of a log or, as after a change of its layout, near the end."""
+    sample = b""
     with suppress(UnreadableError), log.open() as stream:  # its reader reports the error
-        return any(map(is_complete_json_line, stream.read(HEAD_BYTES).splitlines()))
-    return False
+        sample = stream.read(HEAD_BYTES)
+        if log.size and stream.seekable():
+            stream.seek(max(0, log.size - HEAD_BYTES))
+            sample += b"\n" + stream.read(HEAD_BYTES).partition(b"\n")[2]
+    return b"{" in sample and any(map(is_complete_json_line, sample.splitlines()))
 
 
 def _ends_in_cut_log_line(log: ServerLog) -> bool:

@@ -26,7 +26,7 @@ from zabcheck.traces.ingest.config_files import (
     select_latest_ensembles,
 )
 from zabcheck.traces.ingest.cut_exports import read_header
-from zabcheck.traces.ingest.cut_lines import check_last_lines
+from zabcheck.traces.ingest.cut_lines import check_lines
 from zabcheck.traces.ingest.deduplication import SourceSelection, select_sources
 from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
 from zabcheck.traces.ingest.discovery import discover_files
@@ -100,7 +100,7 @@ def open_recording(
     missing_logs = _list_missing_logs(files)
     notes += _describe_files(files, root)
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
-    notes += check_last_lines(files.event_files, chain(*list_rotations(files)))
+    notes += check_lines(files.event_files, chain(*list_rotations(files)), read_errors)
 
     headers = list(filter(None, map(read_header, files.event_files)))
     header = next(iter(headers), None)

@@ -333,37 +333,52 @@ def test_cut_warning_yields_no_event(form, end):
     assert {*notes} - {*other_notes} == {"the last line of lines.jsonl is cut off"}
 
 
+def list_invalid_lines(content):
+    errors = open_recording([str(save(content))]).read_errors
+    return [error.partition(": the line is invalid JSON")[0] for error in errors]
+
+
 @pytest.mark.slow
 @each_json_log
 @pytest.mark.parametrize("damage", DAMAGES.values(), ids=DAMAGES)
 @pytest.mark.parametrize("index", [0, 2])
-def test_invalid_log_lines_are_counted_and_read_as_lost(form, damage, index):
+def test_invalid_line_makes_a_log_unusable_and_yields_no_event(form, damage, index):
     lines, warning = split_warning(form)
-    expected, other_notes = read_recording(save(terminate(lines)))
+    expected = read_recording(save(terminate(lines)))
     lines[index:index] = [damage(warning)] * 2
-    content, notes = read_recording(save(terminate(lines)))
-    assert content == expected
-    assert {*notes} - {*other_notes} == {
-        f"skipped invalid JSON in lines.jsonl: 2 of 6 lines, starting at line {index + 1}"
-    }
-
-
-def test_invalid_json_within_a_docker_line_is_skipped():
-    lines, warning = split_warning(JSON_LOGS["ECS in Docker"])
-    expected, _ = read_recording(save(terminate(lines)))
-    content, notes = read_recording(
-        save(terminate([*lines, *encode({"log": json.loads(warning)["log"][:-4]})]))
-    )
-    assert content == expected
-    assert "skipped invalid JSON in lines.jsonl: 1 of 5 lines, starting at line 5" in notes
+    assert read_recording(save(terminate(lines))) == expected
+    assert list_invalid_lines(terminate(lines)) == [f"lines.jsonl, line {index + 1}"]
 
 
 @pytest.mark.slow
-def test_invalid_line_without_a_keyword_is_counted_in_a_large_log():
+@pytest.mark.parametrize("form", ["Docker", "journald"])
+def test_every_start_and_end_of_a_line_is_invalid(form):
+    lines, warning = split_warning(JSON_LOGS[form])
+    for part in (part for size in range(1, len(warning)) for part in (warning[:size], warning[size:])):
+        assert list_invalid_lines(terminate([*lines, part, warning])) == ["lines.jsonl, line 5"], part
+
+
+def test_invalid_json_within_a_docker_line_leaves_safety_undecided():
+    lines, warning = split_warning(JSON_LOGS["ECS in Docker"])
+    content = terminate([*lines, *encode({"log": json.loads(warning)["log"][:-4]})])
+    assert list_invalid_lines(content) == ["lines.jsonl, line 5"]
+    outcome = zabcheck.validate(save(content))
+    assert (outcome.verdict, outcome.safety) == ("inconclusive", "undecided")
+
+
+@pytest.mark.slow
+def test_invalid_line_without_a_keyword_is_found_in_a_large_log():
     lines, _ = split_warning(JSON_LOGS["ECS"])
     filler = [lines[-1].replace(b"LEADING", b"other")] * 6000
-    _, notes = read_recording(save(terminate([*lines, *filler, filler[0][:-3], *filler])))
-    assert "skipped invalid JSON in lines.jsonl: 1 of 12005 lines, starting at line 6005" in notes
+    assert list_invalid_lines(terminate([*lines, *filler, filler[0][:-3], *filler])) == [
+        "lines.jsonl, line 6005"
+    ]
+
+
+def test_invalid_line_is_found_after_a_change_from_text_to_json():
+    lines, warning = split_warning(JSON_LOGS["ECS"])
+    text = LOG.encode().splitlines()[:1] * 1000
+    assert list_invalid_lines(terminate([*text, warning[:-3], *lines])) == ["lines.jsonl, line 1001"]
 
 
 @each_json_log
@@ -371,27 +386,31 @@ def test_other_output_and_encodings_are_not_invalid_json(form):
     lines, warning = split_warning(form)
     expected = read_recording(save(terminate([*lines, warning])))
     start = b"Using config: /conf/zoo.cfg"
-    assert read_recording(save(terminate([start, *lines, warning.replace(b"/a:", b"/\xe9:")]))) == expected
+    content = terminate([start, *lines, warning.replace(b"/a:", b"/\xe9:")])
+    assert (read_recording(save(content)), list_invalid_lines(content)) == (expected, [])
 
 
 def test_labels_before_a_line_of_text_are_not_invalid_json():
     labelled = [b'{"job": "zk"} ' + line for line in LOG.encode().splitlines()]
     assert read_recording(save(terminate(labelled))) == read_recording(save(LOG.encode()))
+    assert list_invalid_lines(terminate(labelled)) == []
 
 
 @pytest.mark.slow
-def test_following_counts_the_invalid_lines_once():
+@pytest.mark.parametrize("was_invalid", [False, True])
+def test_following_reports_an_invalid_line_once(was_invalid):
     lines, warning = split_warning(JSON_LOGS["Docker"])
     addition = terminate([warning[:-3], warning])
-    path = save(terminate(lines) + addition)
+    path = save(terminate(lines) + (addition if was_invalid else b""))
     validator = LiveValidator(open_recording([str(path)]))
     list(validator.poll_events())
     with path.open("ab") as file:
         file.write(addition)
     list(validator.poll_events())
-    assert [remark for remark in validator.finish().remarks if "invalid JSON" in remark] == [
-        "skipped invalid JSON in lines.jsonl: 2 of 8 lines, starting at line 5"
-    ]
+    outcome = validator.finish()
+    (problem,) = (each for each in outcome.problems if "invalid JSON" in each.detail)
+    assert problem.detail.startswith("lines.jsonl, line 5: ")
+    assert outcome.safety == "undecided"
 
 
 def test_object_in_a_line_of_text_does_not_complete_it():
