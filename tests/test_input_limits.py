@@ -10,6 +10,7 @@ import pytest
 
 from zabcheck import input_limits
 from zabcheck.checker import UsageError
+from zabcheck.formats import json_entries
 from zabcheck.formats.streams import source
 from zabcheck.formats.streams.seekable_gzip import SeekableGzipReader
 from zabcheck.formats.streams.source import Source, read_whole, source_from_bytes, walk_sources
@@ -130,7 +131,7 @@ def test_whole_file_is_read_up_to_its_limit(size):
 
 @pytest.mark.parametrize("start", [b"", b"# ", b'{"client":"'])
 def test_long_history_line_is_refused_before_it_is_read(start, monkeypatch):
-    monkeypatch.setattr(client_history, "MAX_LINE_BYTES", 100)
+    monkeypatch.setattr(json_entries, "MAX_LINE_BYTES", 100)
     stream = io.BytesIO(ENTRY + b"\n" + start + b" " * 10_000)
     with refused_by(JSON_LINE_LENGTH):
         list(client_history.read_client_history(stream, "h"))
@@ -138,7 +139,7 @@ def test_long_history_line_is_refused_before_it_is_read(start, monkeypatch):
 
 
 def test_history_array_may_be_longer_than_a_line(monkeypatch):
-    monkeypatch.setattr(client_history, "MAX_LINE_BYTES", 100)
+    monkeypatch.setattr(json_entries, "MAX_LINE_BYTES", 100)
     stream = io.BytesIO(b"[" + b", ".join([ENTRY] * 20) + b"]")
     assert len(list(client_history.read_client_history(stream, "h"))) == 20
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from codecs import BOM_UTF8
 from functools import cache
 from inspect import cleandoc
 from typing import TYPE_CHECKING, Any
@@ -11,9 +10,9 @@ import msgspec
 
 from zabcheck.format_versions import EVENT_LOG, TOOL_KEY, FormatVersionError
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off, strip_padding
+from zabcheck.formats.json_entries import find_first_keys, split_entries
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
 from zabcheck.former_names import translate_release
-from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording, Started
 
 if TYPE_CHECKING:
@@ -22,8 +21,8 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.event import Base
 
-# Far above the size of any event; bounds memory use on bad input.
-MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
+# A header record of another program has none of these.
+ENTRY_KEYS = frozenset({"track", "seq"})
 # Zxids, session ids and checksums have 64 bits. A much longer number cannot be printed in decimal.
 MAX_HEX_BITS = 128
 
@@ -48,6 +47,11 @@ def _build_decoder() -> msgspec.json.Decoder[Any]:
 _encoder = msgspec.json.Encoder(enc_hook=hex)
 
 
+def is_event_file(head: bytes) -> bool:
+    """Return whether the first bytes of a file are those of an event file."""
+    return {"kind", "track"} <= find_first_keys(head, ENTRY_KEYS)
+
+
 def read(stream: BinaryIO, name: str) -> Iterator[Base]:
     """Yield the events in ``stream``. ``name`` is the file name for error messages.
 
@@ -56,17 +60,9 @@ def read(stream: BinaryIO, name: str) -> Iterator[Base]:
     Raises:
         UnreadableError: a line is not a valid event.
     """
-    number = 0
-    while line := stream.readline(MAX_LINE_BYTES):
-        number += 1
-        if not line.endswith(b"\n"):
-            if len(line) == MAX_LINE_BYTES:
-                raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
-            if is_cut_off(line):
-                return
-            line = strip_padding(line)
-        if text := line.removeprefix(BOM_UTF8).strip():
-            yield decode_line(text, f"{name}, line {number}")
+    for unit, number, text in split_entries(stream, name, ENTRY_KEYS):
+        if text.endswith(b"\n") or not is_cut_off(text):
+            yield decode_line(text, f"{name}, {unit} {number}")
 
 
 def decode_line(line: bytes, at: str) -> Base:

@@ -35,8 +35,8 @@ LOG_LINE_LENGTH = InputLimit("log line length", 64 * KIB)
 """Server logs. The rest of a longer line is skipped, without an error."""
 JSON_LINE_LENGTH = InputLimit("JSON line length", 16 * MIB)
 """Event files and client histories."""
-HISTORY_ARRAY_SIZE = InputLimit("JSON array size", 256 * MIB)
-"""A client history saved as one array."""
+JSON_DOCUMENT_SIZE = InputLimit("JSON array size", 256 * MIB)
+"""A client history or an event file that is indented, or saved as one array."""
 LOG_EXPORT_SIZE = InputLimit("log export size", 128 * MIB)
 """A CSV or JSON export of CloudWatch, Grafana or Splunk. Plain text and other JSON Lines are streamed."""
 JEPSEN_HISTORY_SIZE = InputLimit("Jepsen history size", 256 * MIB)
@@ -50,6 +50,8 @@ ITF_NESTING = InputLimit("ITF nesting", 200, is_bytes=False)
 """One value in an ITF trace."""
 CONFIG_FILE_SIZE = InputLimit("configuration file size", MIB)
 """``zoo.cfg`` and dynamic configuration files."""
+ENSEMBLE_SIZE = InputLimit("servers", 255, is_bytes=False)
+"""The voters and observers of one configuration, in a file or in a recording."""
 
 DECOMPRESSED_SIZE = InputLimit("decompressed size", 256 * GIB)
 """A compressed file or archive."""

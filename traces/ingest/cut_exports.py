@@ -11,6 +11,7 @@ from itertools import chain
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.json_entries import split_entries
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Recording
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME
@@ -47,8 +48,8 @@ def check_exports(event_files: Sequence[Source], cut_files: Collection[Source]) 
         if source in cut_files:
             reason = "the last line is cut off, so a part of the exported recording is missing"
             raise UnreadableError(source.name, None, reason, hint=EXPORT_HINT)
-        # Counting lines is much faster than decoding them, and suffices for an intact file.
-        if header.event_count is None or _count_lines(source) > header.event_count:
+        # Counting entries is much faster than decoding them, and suffices for an intact file.
+        if header.event_count is None or _count_entries(source) > header.event_count:
             continue
         count = count_events(chain.from_iterable(map(_read_events, (source, *later_parts)))) - 1  # the header
         if count < (expected_count := header.event_count):
@@ -82,12 +83,10 @@ def _read_events(source: Source) -> Iterator[Base]:
         yield from jsonl.read(stream, source.name)
 
 
-def _count_lines(source: Source) -> int:
-    """Return the number of lines that end an object."""
+def _count_entries(source: Source) -> int:
     count = 0
     with source.open() as stream:
-        while line := stream.readline(jsonl.MAX_LINE_BYTES):
-            count += line.rstrip().endswith(b"}")
+        for count, _ in enumerate(split_entries(stream, source.name, jsonl.ENTRY_KEYS), 1):
             if count % POLL_INTERVAL == 0:
                 report_reading()
     return count

@@ -4,7 +4,8 @@ Using both sources would duplicate every event. The first event file wins, becau
 was either converted from the raw files by ``zabcheck trace`` or written by zabcheck's own server. A skipped log may
 come from another period, when other software ran in the same folder, so that server's log is marked as incomplete.
 
-The status is at best inconclusive if a skipped disk has other transactions or snapshots than the event file.
+The status is at best inconclusive if a skipped disk has other transactions or snapshots than the event file, or
+if a skipped client history has other operations.
 """
 
 from __future__ import annotations
@@ -13,8 +14,11 @@ from dataclasses import dataclass, field
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from msgspec import structs
+
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Missing, Record, Snapshot
+from zabcheck.traces.readers.client_history import read_client_history
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.track import Track, is_disk_track, is_log_track
 
@@ -34,8 +38,10 @@ class SourceSelection:
     track_sources: dict[str, str] = field(default_factory=dict)
     # (event file, track) pairs that duplicate another file.
     skipped: set[tuple[str, str]] = field(default_factory=set)
+    # The files and folders of which some track is not read.
+    superseded: set[str] = field(default_factory=set)
     notes: list[str] = field(default_factory=list)
-    # One message for each skipped disk that differs from the event file, and so may be from another time.
+    # One message for each skipped disk or history that differs from the event file, and so may be from another time.
     read_errors: list[str] = field(default_factory=list)
     # One event for each skipped server log.
     gaps: list[Missing] = field(default_factory=list)
@@ -71,8 +77,9 @@ class SourceSelection:
                 if (source.name, track) in self.skipped and track != "recording":
                     self.report_skipped([source.name], track, server)
 
-    def report_skipped(self, names: Iterable[str], track: str, server: int | None = None) -> None:
+    def report_skipped(self, names: list[str], track: str, server: int | None = None) -> None:
         """Report that these files were skipped for ``track``: as a gap for a server log, otherwise as a note."""
+        self.superseded.update(names)
         reason = (
             f"track {track} was read from {self.track_sources[track]}, "
             f"so the same track in {', '.join(names)} was ignored"
@@ -95,7 +102,7 @@ def select_sources(files: DiscoveredFiles) -> SourceSelection:
     for sid in [sid for sid in files.logs if f"s{sid}/log" in selection.track_sources]:
         rotation_groups = files.logs.pop(sid)
         selection.report_skipped(
-            (s.name for sources in rotation_groups.values() for s in sources), f"s{sid}/log", sid
+            [s.name for sources in rotation_groups.values() for s in sources], f"s{sid}/log", sid
         )
     for sid in [sid for sid in files.disks if f"s{sid}/disk" in selection.track_sources]:
         folders, disk = files.disks.pop(sid), Track(f"s{sid}/disk", sid)
@@ -110,9 +117,25 @@ def select_sources(files: DiscoveredFiles) -> SourceSelection:
     for prefix, sources in (("client/", files.histories), ("wire", files.captures)):
         track = next((track for track in selection.track_sources if track.startswith(prefix)), None)
         if sources and track is not None:
-            selection.report_skipped((s.name for s in sources), track)
+            selection.report_skipped([s.name for s in sources], track)
+            if sources is files.histories:
+                selection.read_errors += _compare_histories(files, selection)
             sources.clear()
     return selection
+
+
+def _compare_histories(files: DiscoveredFiles, selection: SourceSelection) -> Iterator[str]:
+    """Yield an error for each client history that has an event which the event files lack."""
+
+    def encode(event: Base) -> bytes:
+        return jsonl.line(structs.replace(event, at=""))
+
+    events = selection.read_events(files.event_files)
+    stored = {encode(each) for each in events if each.track.startswith("client/")}
+    for source in files.histories:
+        with source.open() as stream:
+            if not stored.issuperset(map(encode, read_client_history(stream, source.name))):
+                yield f"{source.name} has other operations than the event file; validate only one of them"
 
 
 def _list_saved_zxids(events: Iterable[Base]) -> set[tuple[type[Base], int]]:

@@ -53,7 +53,7 @@ class DiscoveredFiles:
     empty_files: set[str] = field(default_factory=set)
     # The transaction logs and snapshots that are renamed or have an unknown compression, with their servers.
     unread_data: dict[str, int | None] = field(default_factory=dict)
-    # The ``unrecognized`` and ``skipped`` files that are evidently Jepsen histories.
+    # The ``unrecognized`` files that are evidently Jepsen histories.
     unread_histories: list[str] = field(default_factory=list)
     # By name: the read errors of older rotated logs and unrelated logs, on which the final state does not depend.
     skipped: dict[str, str] = field(default_factory=dict)

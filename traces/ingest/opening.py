@@ -13,6 +13,7 @@ from zabcheck.checker import UsageError
 from zabcheck.checker.exploration.watchdog import poll_deadline, run_within_limits
 from zabcheck.formats.config import zoo_cfg
 from zabcheck.formats.errors import UnreadableError
+from zabcheck.formats.streams.source import escape_unprintable
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.catalog.releases import DEFAULT_RELEASE
 from zabcheck.model.zookeeper.catalog.versions import match_release, version_key
@@ -33,7 +34,7 @@ from zabcheck.traces.ingest.discovery import discover_files
 from zabcheck.traces.ingest.disk_guesses import find_layouts
 from zabcheck.traces.ingest.earlier_archives import Archive, add_copies, split_archives
 from zabcheck.traces.ingest.file_types import read_prefix
-from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
+from zabcheck.traces.ingest.inputs import STANDARD_INPUT, UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.recording import OpenRecording
 from zabcheck.traces.ingest.server_lists import find_list_in_force
@@ -120,6 +121,7 @@ def open_recording(
     selection = select_sources(files)
     notes += selection.notes
     read_errors += selection.read_errors
+    read_errors += _list_ignored_arguments(names, found, selection)
     layouts = _find_disks(found, read_errors)
     notes += _describe_layouts(layouts, root)
     recording = OpenRecording(
@@ -181,6 +183,24 @@ def _find_files(
     read_disks: list[set[int]] = []
     files = discover_files(list(check_and_drop_markers(latest, notes, read_disks)), read_errors, folders)
     return _FoundFiles(files, archive, may_lack_files, unfinished, read_disks)
+
+
+def _list_ignored_arguments(names: list[str], found: _FoundFiles, selection: SourceSelection) -> list[str]:
+    """Return an error for each file that the user named, and that is not read."""
+    files = found.files
+    reported = {*files.standalone_configs, *files.unread_data, *files.unread_histories}
+    reasons = {
+        **dict.fromkeys({*files.unrecognized} - reported, "its format is unknown"),
+        **dict.fromkeys(files.skipped, "it is damaged"),
+        **dict.fromkeys(selection.superseded, "an event file has the same track"),
+        **dict.fromkeys((each.name for each in found.unfinished_files), "it may be an incomplete copy"),
+    }
+    named = (STANDARD_INPUT if name == "-" else escape_unprintable(str(Path(name))) for name in names)
+    return [
+        f"{name}: the file is not read, because {reasons[name]}; leave it out of the command"
+        for name in named
+        if name in reasons
+    ]
 
 
 class _Configuration(NamedTuple):

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.archive_members import is_packed, read_members
+from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, Kind
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER
-from zabcheck.traces.ingest.unread_logs import CONTROL_PATTERN, LOG_NAME_PATTERN, SAMPLE_BYTES
+from zabcheck.traces.ingest.unread_logs import CONTROL_PATTERN, SAMPLE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
 
-# For the formats whose content is not recognized, such as a .tar.lzma or an encrypted archive.
-ARCHIVE_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst|zip|7z|rar|cpio)(?:\..*)?$", re.IGNORECASE)
+ARCHIVE_NAME_PATTERN = re.compile(MARKS[Kind.ARCHIVE].name)
 TAR_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst)(?:\.|$)", re.IGNORECASE)
 
 
@@ -97,6 +97,6 @@ def _is_copy(
 def make_unread_error(archive: Source) -> UnreadableError:
     reason = (
         "an archive within an archive, or with a compression other than gzip, is not read, and this one may "
-        "hold evidence; unpack it and any archive around it, or remove it"
+        f"hold evidence; {MARKS[Kind.ARCHIVE].remedy}, or remove it"
     )
     return UnreadableError(archive.name, None, reason)

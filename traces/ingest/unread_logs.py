@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.preview import read_preview
 from zabcheck.formats.streams.source import source_from_bytes
+from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, Kind
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.lines import LayoutCache
@@ -44,7 +45,6 @@ SAMPLE_BYTES = 1 << 16
 MAX_DECODED_BYTES = 32 << 20
 # The warnings in a longer file are not examined.
 MAX_SILENT_BYTES = 1 << 20
-LOG_NAME_PATTERN = re.compile(r"\.(?:log|out)(?![a-z])", re.IGNORECASE)
 PRODUCT_NAME_PATTERN = re.compile("zookeeper|(?<![a-z])zk", re.IGNORECASE)
 LOG_WORD_PATTERN = re.compile("(?<![a-z])(?:logs?|out|journal)(?![a-z])", re.IGNORECASE)
 OTHER_LOG_PATTERN = re.compile("(?<![a-z])(?:gc|audit)(?:log)?(?![a-z])", re.IGNORECASE)
@@ -76,14 +76,18 @@ class UnreadFiles:
     def is_silent(self, source: Source) -> bool:
         """Return whether an unrecognized file is a server's log in which no line has a meaning to the rules."""
         preview = read_preview(source, MAX_SILENT_BYTES)
-        return preview.is_complete and is_silent_output(preview.content)
+        if preview.compression or not preview.is_complete:
+            return False
+        group = self._groups.get(get_rotation_group(source.name))
+        is_quiet_period = group and not self._may_be_log(source, preview)
+        return bool(is_quiet_period) or is_silent_output(preview.content)
 
     def is_older(self, log: Source) -> bool:
         """Return whether a small log has timestamps, and none is later than the logs of its server that were read."""
         return set(self._compare_times(log, read_preview(log, MAX_DECODED_BYTES))) == {False}
 
-    def explain(self, source: Source) -> UnreadableError | None:
-        """Return the error for an unrecognized file that may be a server's newest log."""
+    def explain(self, source: Source, *, is_marked: bool = False) -> UnreadableError | None:
+        """Return the error for an unrecognized file that may be a server's newest log, by its name or its marks."""
         if source.basename.startswith("."):
             return None
         preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
@@ -98,7 +102,7 @@ class UnreadFiles:
             is_current = group and all(is_superseded(log.name, source.name) for log in group)
             is_unread = bool(is_current) or not preview.is_complete
         else:
-            is_unread = self._may_be_log(source, preview)
+            is_unread = is_marked or self._may_be_log(source, preview)
         if not is_unread:
             return None
         if preview.compression:
@@ -109,7 +113,7 @@ class UnreadFiles:
             problem = (
                 "is not text" if CONTROL_PATTERN.search(preview.content) else "has no ZooKeeper log line"
             )
-            problem += "; copy it again as plain text, or remove it"
+            problem += f"; {MARKS[Kind.SERVER_LOG].remedy}, or remove it"
         return UnreadableError(source.name, None, f"may be a server's newest log, but {problem}")
 
     def find_unread_ends(self) -> Iterator[UnreadableError]:

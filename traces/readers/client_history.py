@@ -2,17 +2,13 @@
 
 A line is an operation with its start, end and result, a connection state change (``"op": "state"``), or a claim
 (``"say"``, ``"unsay"``). Unknown keys are counted rather than rejected, so a harness may write extra data.
-Comment lines are skipped. The objects may also be saved as one JSON array.
+See `json_entries` for the other forms of the file.
 """
 
 from __future__ import annotations
 
-import io
 import json
-import re
-from codecs import BOM_UTF8
 from collections import Counter
-from itertools import chain, count
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -20,8 +16,9 @@ import msgspec
 from zabcheck.format_versions import CLIENT_HISTORY, FORMAT_KEY, TOOL_KEY
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.java_compat import to_unsigned64
-from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off, strip_padding
-from zabcheck.input_limits import HISTORY_ARRAY_SIZE, JSON_LINE_LENGTH
+from zabcheck.formats.json_entries import find_first_keys, split_entries
+from zabcheck.formats.json_lines import CUT_LINE_HINT, is_cut_off
+from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
 from zabcheck.traces.track import Track
@@ -29,11 +26,8 @@ from zabcheck.traces.track import Track
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
-# An array is decoded in memory, whereas lines are streamed.
-MAX_ARRAY_BYTES = HISTORY_ARRAY_SIZE.maximum
-ARRAY_HINT = "write one JSON object per line"
-COMMENT_PREFIXES = (b"#", b"//")
+# A header record has none of these. It may name the client.
+ENTRY_KEYS = frozenset({"op", "ok", "args", "zxid", "hdr_zxid"})
 OPERATION_NAMES = frozenset(
     (
         "create",
@@ -51,7 +45,6 @@ OPERATION_NAMES = frozenset(
         "unsay",
     )
 )
-ARRAY_START_PATTERN = re.compile(rb"\[\s*\{")
 
 
 class _OperationArguments(msgspec.Struct):
@@ -92,15 +85,6 @@ class _HistoryEntry(msgspec.Struct):
     shared: bool = False
 
 
-class _ArrayEntry:
-    """The JSON text of an array element. Unlike `msgspec.Raw`, it runs Python code, where limits can take effect."""
-
-    __slots__ = ("text",)
-
-    def __init__(self, _kind: type[Any], value: object) -> None:
-        self.text = msgspec.json.encode(value)
-
-
 _KNOWN_KEYS = frozenset((*_HistoryEntry.__struct_encode_fields__, *CLIENT_HISTORY.fields))
 _DECODER = msgspec.json.Decoder(dict[str, Any])
 
@@ -112,12 +96,8 @@ def format_line(fields: dict[str, Any]) -> str:
 
 def is_client_history(head: bytes) -> bool:
     """Return whether the first bytes of a file are those of a client history."""
-    lines = [line for _, line in _skip_comments(head.splitlines())]
-    text = b"".join(lines).lstrip()
-    if ARRAY_START_PATTERN.match(text):
-        return b'"client"' in text and b'"op"' in text and b'"track"' not in text
-    first = lines[0] if text.startswith(b"{") else b""
-    return b'"client"' in first and b'"op"' in first and not (b'"track"' in first and b'"kind"' in first)
+    keys = find_first_keys(head, ENTRY_KEYS)
+    return {"client", "op"} <= keys and not {"kind", "track"} <= keys
 
 
 def is_no_node_error(error: str) -> bool:
@@ -126,59 +106,15 @@ def is_no_node_error(error: str) -> bool:
     return "nonode" in name or "nodedoesnotexist" in name
 
 
-def _skip_comments(lines: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
-    """Yield the lines that are neither blank nor comments, with their numbers."""
-    for number, line in enumerate(lines, 1):
-        text = strip_padding(line).removeprefix(BOM_UTF8).lstrip()
-        if text and not text.startswith(COMMENT_PREFIXES):
-            yield number, text
-
-
-def _read_bounded_lines(stream: io.IOBase, name: str) -> Iterator[bytes]:
-    """Yield the lines of a file, and refuse a long one before it is in memory. A line may hold a whole array."""
-    for number in count(1):
-        line = stream.readline(MAX_LINE_BYTES + 1)
-        if not line:
-            return
-        if len(line) > MAX_LINE_BYTES:
-            if not line.removeprefix(BOM_UTF8).lstrip().startswith(b"["):
-                raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
-            if not line.endswith(b"\n"):
-                line += stream.readline(MAX_ARRAY_BYTES)
-        yield line
-
-
-def _split_entries(lines: Iterable[bytes], name: str) -> Iterator[tuple[str, int, bytes]]:
-    """Yield the unit (``line`` or ``entry``), the number and the JSON text of each entry."""
-    numbered = _skip_comments(_read_bounded_lines(lines, name) if isinstance(lines, io.IOBase) else lines)
-    if (first := next(numbered, None)) is None:
-        return
-    if not first[1].startswith(b"["):
-        yield from (("line", number, line) for number, line in chain([first], numbered))
-        return
-    text = bytearray()
-    for _, line in chain([first], numbered):
-        text += line
-        if len(text) > MAX_ARRAY_BYTES:
-            raise UnreadableError(
-                name, None, HISTORY_ARRAY_SIZE.describe_excess("the array"), hint=ARRAY_HINT
-            )
-    try:
-        entries = msgspec.json.decode(text, type=list[_ArrayEntry], dec_hook=_ArrayEntry)
-    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
-        raise UnreadableError(name, None, f"invalid JSON array: {error}", hint=ARRAY_HINT) from error
-    yield from (("entry", number, entry.text) for number, entry in enumerate(entries, 1))
-
-
 def read_client_history(
     lines: Iterable[bytes], name: str, unknown: Counter[str] | None = None
 ) -> Iterator[Operation | SessionState | Claim]:
     """Yield the events of the history file ``name``, one track per client. Counts unknown keys in ``unknown``."""
     tracks: dict[str, Track] = {}
     unknown_counts = Counter[str]() if unknown is None else unknown
-    for unit, number, line in _split_entries(lines, name):
+    for unit, number, line in split_entries(lines, name, ENTRY_KEYS):
         position = f"{unit} {number}"
-        if len(line) > MAX_LINE_BYTES:
+        if len(line) > JSON_LINE_LENGTH.maximum:
             raise UnreadableError(name, position, JSON_LINE_LENGTH.describe_excess(f"the {unit}"))
         try:
             fields = _DECODER.decode(line)

@@ -144,7 +144,7 @@ def test_reads_a_client_history_with_comments_or_as_an_array(text: str, tmp_path
 
 
 def test_explains_a_truncated_array(tmp_path: Path) -> None:
-    with pytest.raises(UsageError, match="invalid JSON array"):
+    with pytest.raises(UsageError, match="line 1: invalid JSON"):
         validate(write_files(tmp_path, {"history.json": json.dumps(OPERATIONS)[:-5]}))
 
 
