@@ -15,6 +15,8 @@ if TYPE_CHECKING:
 
 # Where a container usually finds its own limit, under cgroup v2 and v1. These apply even if /proc names no group.
 CGROUP_LIMIT_FILES = ("/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes")
+# The default memory limit of the native core, and of a validation.
+AVAILABLE_SHARE = 0.9
 # A search stops at this share of the available memory, whatever fills it. The native core's own share is lower.
 EXHAUSTED_SHARE = 0.95
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.exploration.available_memory import read_available_memory
+from zabcheck.checker.exploration.available_memory import AVAILABLE_SHARE, read_available_memory
 from zabcheck.checker.exploration.problem import read_current_memory
 
 # A generous estimate of the Python objects that one memoized evaluation retains.
@@ -12,8 +12,6 @@ BYTES_PER_EVALUATION = 4096
 # Headroom for allocations between two checks of the limit.
 RESERVE_BYTES = 24 << 20
 MIN_CORE_BYTES = 16 << 20
-# The share of the machine's or container's memory that the core may fill.
-AVAILABLE_SHARE = 0.9
 NO_LIMIT = 2**63
 
 

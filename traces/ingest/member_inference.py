@@ -7,6 +7,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
+from zabcheck.formats.config.zoo_cfg import require_supported_size
 from zabcheck.traces.event import (
     CallbackRequested,
     Disconnected,
@@ -57,10 +58,11 @@ def infer_members(
             members, may_use_oracle=ensemble.has_oracle, upgrades_sessions=ensemble.upgrades_sessions
         )
     if header is not None and header.model is not None:
-        return build_recorded_ensemble(
-            frozenset(range(1, int(header.bounds.get("servers", 1)) + 1)), release=release_name
-        )
+        server_count = int(header.bounds.get("servers", 1))
+        require_supported_size(server_count, "the event file's header")
+        return build_recorded_ensemble(frozenset(range(1, server_count + 1)), release=release_name)
     if header is not None and header.voters:
+        require_supported_size(len({*header.voters, *header.observers}), "the event file's header")
         members = build_recorded_ensemble(
             frozenset(header.voters), frozenset(header.observers), decode_quorums(header), release_name
         )
@@ -82,6 +84,7 @@ def infer_members(
             "cannot determine the voters, because the recording has no zoo.cfg",
             hint="pass one with --config FILE",
         )
+    require_supported_size(len(voters | observers), "the recording")
     problem = "no zoo.cfg could be used" if files.configurations else "no zoo.cfg was found"
     assumed = f"the voters {', '.join(map(str, sorted(voters)))}"
     if observers:

@@ -20,11 +20,10 @@ from multiprocessing.connection import wait
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import StopCause, StopReason
-from zabcheck.checker.exploration.available_memory import read_available_memory
+from zabcheck.checker.exploration.available_memory import AVAILABLE_SHARE, read_available_memory
 from zabcheck.checker.exploration.early_stop import build_unstarted_result
 from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch, read_current_memory
 from zabcheck.checker.exploration.watchdog import enforce_limits, poll_deadline, request_stop
-from zabcheck.checker.native_engine.memory_budget import AVAILABLE_SHARE
 from zabcheck.checker.native_engine.mpi import MpiWorld
 from zabcheck.checker.result import Progress
 from zabcheck.checker.run import native_available

@@ -17,6 +17,7 @@ from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.quorum_groups import index_by_number, parse_hierarchical_quorums
 from zabcheck.formats.config.server_line import parse_server_line
 from zabcheck.formats.config.settings import check_settings
+from zabcheck.input_limits import ENSEMBLE_SIZE
 from zabcheck.model.quorums import Majority
 
 if TYPE_CHECKING:
@@ -36,8 +37,20 @@ def read_ensemble(path: Path) -> EnsembleConfig:
 
 def load_checked_properties(path: Path) -> dict[str, JavaProperty]:
     """Read a configuration file and type-check its numeric and boolean settings."""
-    properties = load_properties(path)
+    properties = _load_bounded_properties(path)
     check_settings(properties)
+    return properties
+
+
+def require_supported_size(server_count: int, subject: str) -> None:
+    """Raise `UsageError` if an ensemble has so many servers that comparing them would take very long."""
+    if server_count > ENSEMBLE_SIZE.maximum:
+        raise UsageError(ENSEMBLE_SIZE.describe_excess(subject))
+
+
+def _load_bounded_properties(path: Path) -> dict[str, JavaProperty]:
+    properties = load_properties(path)
+    require_supported_size(sum(key.startswith("server.") for key in properties), f"{path}: the configuration")
     return properties
 
 
@@ -113,7 +126,7 @@ def _find_dynamic_file(static_path: Path, line: JavaProperty) -> Path:
 
 def _load_dynamic_properties(path: Path) -> dict[str, JavaProperty]:
     """Read a dynamic configuration file, rejecting any key other than server, group and weight."""
-    properties = load_properties(path)
+    properties = _load_bounded_properties(path)
     for key, line in properties.items():
         if key == "version":
             raise line.make_error(
