@@ -62,4 +62,4 @@ def test_validation_stops_at_the_memory_of_the_machine(tmp_path, monkeypatch, ca
     assert (outcome.verdict, outcome.safety) == ("inconclusive", "undecided")
     assert "the memory limit of 9" in outcome.reason
     assert main(["validate", str(root)]) == 3
-    assert "the memory limit of 9" in capsys.readouterr().out
+    assert "the memory limit of 9" in " ".join(capsys.readouterr().out.split())

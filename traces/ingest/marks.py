@@ -106,7 +106,7 @@ MARKS = {
     Kind.PROBE: Marks("save the output of each probe alone, as plain text", text=(_SERVER_MODE,)),
     Kind.CONFIGURATION: Marks(
         "save it as zoo.cfg in plain text, with lines such as server.1=HOST:2888:3888",
-        text=(rb"server\.\d", rb"(?m)^[ \t\xbb-\xff]*server\.\d+[ \t=:]+\S+:\d+:\d+"),
+        text=(rb"server\.\d", rb"(?m)^[ \t\xbb-\xff]*server\.\d+[ \t=:]++\S+:\d+:\d+"),
     ),
 }
 # The times of a log and the members of an archive decide whether it matters; see `unread_logs` and `unread_archives`.
