@@ -18,6 +18,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
 from zabcheck.traces.diagnosis.explain import View, explain
 from zabcheck.traces.event import LearnerCame, LearnerLost, Left, Looking, Notified, Started
+from zabcheck.traces.incidents.blind_spots import add_blind_spots
 from zabcheck.traces.ingest.cut_lines import check_last_lines, drop_log_notes
 from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.opening import list_rotations
@@ -223,6 +224,7 @@ class LiveValidator:
             outcome = replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))
         if self.recording.files.has_jepsen_history:
             outcome = add_history_check(outcome, build_skipped_check(UNCHECKED_HISTORY), 0)
+        outcome = add_blind_spots(outcome, [copy.final_histories], copy.members.voters, self._logs)
         return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)
 
 

@@ -14,7 +14,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.status import describe_outcome, format_status_line
 from zabcheck.reports.text.status_changes import describe_silence
 from zabcheck.traces.event import Recording
-from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from zabcheck.traces.results.outcome import Outcome
@@ -51,7 +50,7 @@ class StatusUpdate:
             "silent_seconds": self.silent_seconds and round(self.silent_seconds, 1),
             **RESULT.fields,
         }
-        if self.silent_seconds is not None and self.outcome.status is Status.HEALTHY:
+        if self.silent_seconds is not None and self.outcome.shows_no_fault:
             notice = describe_silence(self.silent_seconds)
             document |= {"status": "silent", "headline": notice, "answer": [notice]}
         return escape_json(json.dumps(document, allow_nan=False).encode()).decode()

@@ -16,7 +16,6 @@ if TYPE_CHECKING:
         ArchiveComparison,
         LeaderChange,
         MissingEvidence,
-        OverwrittenLogs,
     )
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
@@ -81,8 +80,10 @@ def _describe_reason(outcome: Outcome, name: str) -> str:
     same = [each for each in outcome.leader_changes or () if each.verdicts[name].reason is unchecked.reason]
     if (last := max(reversed(same), key=lambda each: each.is_full_restart, default=None)) is None:
         return TEXT_BY_REASON[unchecked.reason]
-    needs_archive = last.is_full_restart and _lacks_only_commits(last, name) and not outcome.earlier_archive
-    return describe_change(last, name) + "; add an archive from before" * needs_archive
+    is_mentioned = outcome.earlier_archive or outcome.blind_spot
+    if last.is_full_restart and _lacks_only_commits(last, name) and not is_mentioned:
+        return f"{describe_change(last, name)}; add an archive from before"
+    return describe_change(last, name)
 
 
 def describe_change(change: LeaderChange, name: str) -> str:
@@ -117,14 +118,17 @@ def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
         yield str(change.epoch), "" if change.leader is None else str(change.leader), change.time, *verdicts
 
 
-def describe_overwritten_logs(logs: OverwrittenLogs) -> str:
-    """Say what the overwritten logs hide, and how to keep the next ones."""
-    subject = "the logs of {} begin" if logs.servers[1:] else "the log of {} begins"
-    loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
-    return (
-        f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there; keep the INFO "
-        "log across restarts with a RollingFileAppender (docs/guides/diagnose.md#keep-the-logs)"
-    )
+def describe_log_limit(outcome: Outcome) -> str:
+    """Say why the logs cannot show a loss, or return an empty string if they can."""
+    if sids := outcome.silent_servers:
+        return f"INFO logging is off on {format_servers(sids)}, so a loss at a leader change cannot be seen"
+    if logs := outcome.overwritten_logs:
+        subject = "the logs of {} begin" if logs.servers[1:] else "the log of {} begins"
+        loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
+        return f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there"
+    if outcome.blind_spot:
+        return "the recording has no server log, and without one a lost write looks like a discarded proposal"
+    return ""
 
 
 def describe_archive(archive: ArchiveComparison) -> str:

@@ -80,6 +80,7 @@ class RecoveryFacts:
 
     has_lost_disk: bool = False  # and its server has not caught up since
     is_serving: bool = False
+    has_event_file: bool = False  # which cannot show what a start would do
     removed: frozenset[int] = frozenset()  # from the configuration
     with_other_list: frozenset[int] = frozenset()  # than the ensemble's
     behind_gaps: frozenset[int] = frozenset()  # see `log_gaps`
@@ -106,6 +107,8 @@ def choose_action(outcome: Outcome, facts: RecoveryFacts, remedy: Advice | None)
         return replace(action, further_remedies=tuple(further))
     if advice is None or not advice.changes_server:
         return advice
+    if facts.has_event_file and not (plan and plan.procedure):
+        return Advice(AdviceKind.VALIDATE_SERVER_FILES)
     if not (advice := _avoid_gap(advice, outcome, facts)).changes_server:
         return advice
     unseen = facts.unseen_tails if advice.kind is AdviceKind.START_PEER else ()
@@ -235,6 +238,8 @@ def add_advice(
 
     def advise(item: Disruption) -> Disruption:
         if not item.is_ongoing:
+            if known.has_event_file and item.advice.changes_server:
+                return replace(item, advice=Advice(AdviceKind.VALIDATE_SERVER_FILES))
             return (
                 item if known.allows(item.advice) else replace(item, advice=Advice(AdviceKind.AVOID_RESTARTS))
             )
@@ -262,17 +267,18 @@ def add_advice(
     is_hold = advice is not None and advice.kind in HOLDS and advice.kind is not AdviceKind.CHOOSE_DATA
     holds_back_servers = is_hold and not known.is_serving
     # An outage is safe, unless the search for a plan has found signs of harm that no rule reports.
-    is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
-    if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
+    seems_safe = outcome.safety == "safe" or outcome.shows_no_fault
+    is_safety_open = seems_safe and known.plan is not None and known.plan.suspects_harm
+    if (holds_back_servers and outcome.shows_no_fault) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
-    elif outcome.status is Status.HEALTHY and plan and plan.restart.is_harmful:
+    elif outcome.shows_no_fault and plan and plan.restart.is_harmful:
         outcome = outcome.add_problems(Problem(ProblemKind.START_HARMFUL))
-    if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
+    if known.plan and known.plan.doubts and not outcome.shows_no_fault:
         plan = known.plan
     is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome, known))
     return replace(
         outcome,
-        advice=advice,
+        advice=advice or _look_for_earlier_evidence(outcome),
         plan=plan,
         is_plan_deferred=is_deferred,
         incident=incident,
@@ -297,6 +303,14 @@ def recommend_next_step(incident: Incident) -> Advice | None:
         if matching := list(filter(remedy.matches, errors)):
             return build_advice(remedy.advice, matching)
     return None
+
+
+def _look_for_earlier_evidence(outcome: Outcome) -> Advice | None:
+    """Return the step for a recording that could not show a loss. Logs that were not supplied may still exist."""
+    if (problem := outcome.blind_spot) is None:
+        return None
+    missing = {sid for each in outcome.unchecked_guarantees for sid in each.missing.server_logs}
+    return Advice(AdviceKind.COMPARE_WITH_EARLIER, peers=() if problem.servers else tuple(sorted(missing)))
 
 
 def _preserve_memory(outcome: Outcome) -> Advice | None:

@@ -108,3 +108,5 @@ class ArchiveComparison:
     """whether the last history has that transaction; ``None`` if that is unknown"""
     is_tree_continued: bool | None = None
     """whether the last tree follows from the archive's trees; likewise"""
+    is_only_evidence: bool = False
+    """whether the logs could not show a loss, so that a pass covers only the archive's writes"""

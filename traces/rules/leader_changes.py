@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from functools import cached_property
-from itertools import pairwise
+from itertools import chain, pairwise
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -34,6 +34,7 @@ from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.epoch_order import Epoch
 from zabcheck.traces.rules.witnesses import Witnesses
+from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -45,6 +46,9 @@ if TYPE_CHECKING:
     from zabcheck.traces.rules.epoch_order import EpochOrder
     from zabcheck.traces.rules.initial_histories import InitialHistory
     from zabcheck.traces.rules.logs.epochs import EpochRule
+
+# The first transactions of a standalone server and of an ensemble.
+FIRST_ZXIDS = (1, make_zxid(1) + 1)
 
 
 class LeaderChanges(Rule):
@@ -86,6 +90,18 @@ class LeaderChanges(Rule):
                 shown |= {history.epoch, get_epoch(history.zxid)} if history.zxid else {history.epoch}
         unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})
         return sorted((*order.epochs, *unlogged), key=lambda epoch: (epoch.numbering, epoch.number))
+
+    def find_creation_time(self) -> str | None:
+        """Return the time at which the history began, if that was on empty disks. A wipe looks the same."""
+        activations = (each.activation for _, each in self._order.list_initial_histories() if not each.zxid)
+        disks = self._disk_rule.get_final_histories().values()
+        records = (
+            first for disk in disks for first, _ in disk.contiguous_ranges if first.zxid in FIRST_ZXIDS
+        )
+        if (event := next(chain(activations, records), None)) is None:
+            return None
+        time = format_log_time(event.wall)
+        return f"{time} UTC" if time and not is_log_track(event.track) else time
 
     def list_changes(
         self, findings: Sequence[Finding], lossy_activations: Sequence[Base] = ()

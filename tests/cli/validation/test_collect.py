@@ -16,7 +16,7 @@ import pytest
 from tests.docs.test_collection_script import DATA_FILES, TOOLS, create_server
 from tests.errors import is_one_error
 from tests.traces import outages
-from tests.traces.incidents.test_overwritten_logs import restart_all
+from tests.traces.incidents.test_blind_spots import restart_all
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck import Limits, __version__, api
 from zabcheck.cli.validation import collect

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
 
     from zabcheck.collection import Collection, Transport
     from zabcheck.reports.tty.summary import Summary
-    from zabcheck.traces.results.guarantees import OverwrittenLogs
 
 DESCRIPTION = """\
 Collect the configuration, logs, data directories and a `srvr` probe from the members of an ensemble,
@@ -45,7 +44,7 @@ EPILOG = """\
 Exit codes: 0 everything was collected (even if servers are down), 2 usage error or nothing was collected,
             3 the archive is incomplete, or the command was interrupted and wrote none"""
 
-# The limit of each validation that looks for overwritten logs.
+# The limit of each validation that checks whether the logs could show a loss.
 VALIDATION_SECONDS = 10
 
 HINTS = {
@@ -112,7 +111,7 @@ def run(arguments: Sequence[str]) -> int:
                 collection.write_archive(stream)
                 _require_new(output)
             show("checking the logs")
-            summary = _summarize(collection, output, _find_overwritten_logs(collection, output))
+            summary = _summarize(collection, output, _check_logs(collection, output))
     except OSError as error:
         hint = "the files are first copied to the temporary directory; set TMPDIR to use another"
         raise UsageError(f"cannot write '{output}': {error.strerror or error}", hint=hint) from error
@@ -160,24 +159,25 @@ def _show_progress(collection: Collection, *, quiet: bool) -> Iterator[Callable[
         redraw_status_line("")
 
 
-def _find_overwritten_logs(collection: Collection, archive: str) -> OverwrittenLogs | None:
-    """Return what `validate` finds in the archive or, if that takes too long, in its text files.
+def _check_logs(collection: Collection, archive: str) -> list[str]:
+    """Return a warning if the logs could not show a loss. If the archive takes too long, only its text files count.
 
     The archive is already written, so neither unusable files nor an interrupt may fail the command.
     """
     from zabcheck import Limits, validate
+    from zabcheck.reports.text.advice import KEEP_LOGS
+    from zabcheck.reports.text.guarantees import describe_log_limit
 
     with suppress(UsageError, OSError, KeyboardInterrupt):
         for paths in ([Path(archive).absolute()], collection.list_text_files()):
             outcome = validate(paths, limits=Limits(seconds=VALIDATION_SECONDS))
             if outcome.leader_changes is not None:
-                return outcome.overwritten_logs
-    return None
+                return [f"{limit}; {KEEP_LOGS}"] if (limit := describe_log_limit(outcome)) else []
+    return []
 
 
-def _summarize(collection: Collection, output: str, overwritten: OverwrittenLogs | None) -> Summary:
+def _summarize(collection: Collection, output: str, log_warnings: list[str]) -> Summary:
     """Return one line for each member, and a warning for everything that is missing."""
-    from zabcheck.reports.text.guarantees import describe_overwritten_logs
     from zabcheck.reports.text.humanize import format_bytes, format_count
     from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
     from zabcheck.reports.tty.summary import Field, Summary
@@ -185,8 +185,8 @@ def _summarize(collection: Collection, output: str, overwritten: OverwrittenLogs
     collected = [member for member in collection.members if member.files]
     missing = collection.find_missing_servers()
     details, gaps = [], collection.list_gaps()
-    # Overwritten logs leave the collection complete: it has all that the servers have.
-    warnings = [*gaps, describe_overwritten_logs(overwritten)] if overwritten else gaps
+    # Overwritten or silent logs leave the collection complete: it has all that the servers have.
+    warnings = [*gaps, *log_warnings]
     for member in sorted(collected, key=lambda member: member.sid or 0):
         probe = member.read_probe()
         facts = filter(None, (member.name, member.config_path, probe and f"srvr: {sanitize_name(probe)}"))

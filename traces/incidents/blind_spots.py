@@ -1,39 +1,76 @@
-"""Finds the voters whose logs were overwritten at a start, as ``zkServer.sh`` and containers do by default.
+"""Finds the leader changes at which the server logs could not show a loss.
 
-Such a log begins with a start from a disk that has data, so the server ran before. This only qualifies a result: it
-decides no status and no guarantee.
+Restoring all servers from one backup leaves the same data files as restarting them. Only the INFO logs from before the
+stop tell the two apart, and by default each start overwrites the log. Without any INFO log, the same is true of every
+leader change, because a lost commit looks like a discarded proposal.
 
-None of its files continues across a later start. If that leaves a leader change undecided, a healthy result warns of
-the voter, and says ``healthy since`` the time at which the last such voter began to serve. ``collect`` gives the same
-warning, unless its archive takes too long to validate.
+Such a recording does not pass, unless the commits of an earlier archive have survived. Overwritten logs at any other
+leader change, as after a rolling restart, only limit the time that a pass covers.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Started
 from zabcheck.traces.history.server import State
-from zabcheck.traces.results.guarantees import OverwrittenLogs
+from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, OverwrittenLogs
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.location import is_from_text_log, parse_event_location
+from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from zabcheck.traces.history.server import Period, ServerHistory
     from zabcheck.traces.results.guarantees import LeaderChange
+    from zabcheck.traces.results.outcome import Outcome
 
 
-def find_overwritten_logs(
+def add_blind_spots(
+    outcome: Outcome,
+    views: Sequence[Mapping[int, ServerHistory]],
+    voters: Collection[int],
+    with_log: Iterable[int],
+) -> Outcome:
+    """Return the outcome with the limits of its logs, and with a problem if they could hide a loss.
+
+    Args:
+        outcome: a decided outcome.
+        views: the histories of each view, since a server may also append to a second log.
+        voters: the voters of the ensemble.
+        with_log: the servers whose logs were supplied.
+    """
+    if (changes := outcome.leader_changes) is None:
+        return outcome
+    has_info_log = any(history.logs_info for view in views for history in view.values())
+    outcome = replace(
+        outcome,
+        overwritten_logs=_find_overwritten_logs(views, voters, changes),
+        silent_servers=() if has_info_log else tuple(sorted(with_log)),
+    )
+    undecided = [each for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"]
+    if outcome.safety == "unsafe" or not undecided:
+        return outcome
+    if not has_info_log:
+        problem = Problem(ProblemKind.NO_INFO_LOG, outcome.silent_servers)
+    elif logs := _find_overwritten_logs(views, voters, (each for each in undecided if each.is_full_restart)):
+        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, logs.servers)
+    else:
+        return outcome
+    if (archive := outcome.earlier_archive) and archive.verdict == "survived":
+        return replace(outcome, earlier_archive=replace(archive, is_only_evidence=True))
+    return outcome.add_problems(problem)
+
+
+def _find_overwritten_logs(
     views: Sequence[Mapping[int, ServerHistory]], voters: Iterable[int], changes: Iterable[LeaderChange]
 ) -> OverwrittenLogs | None:
     """Return the overwritten logs that lack the time before an undecided leader change.
 
     Only the changes up to the epoch that the voter first joined count.
-
-    ``views`` has the histories of each view, since a server may also append to a second log.
     """
     undecided = [
         change for change in changes if any(each.verdict == "undecided" for each in change.verdicts.values())
