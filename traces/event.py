@@ -75,6 +75,42 @@ TreeFaultName = Literal["differs", "digest mismatch", "damaged", "cannot start",
 TreeFault = tuple[int, TreeFaultName]
 
 
+class Probe(msgspec.Struct, omit_defaults=True, forbid_unknown_fields=True, kw_only=True):
+    """A server's response to ``srvr`` or a similar command, or the failure to get one."""
+
+    server: int
+    mode: Literal[
+        "leader", "follower", "observer", "standalone", "read-only", "not serving", "down", "unknown"
+    ]
+    zxid: Hex | None = None
+    node_count: int | None = None
+    builtin_node_count: int = 5
+    """The node count of an empty tree, which depends on the release."""
+    time: float | None = None
+    """The start of the probe, counted like ``wall``."""
+    utc_offset: int = 0
+    """The seconds by which ``time`` is ahead of UTC."""
+    error: (
+        Literal[
+            "connection refused",
+            "timed out",
+            "container not running",
+            "not running",
+            "command not in the whitelist",
+            "TLS failure",
+            "host not reached",
+            "no response",
+            "probe failed",
+        ]
+        | None
+    ) = None
+    is_collected: bool = False
+    """Whether the probe was taken just before the logs were copied."""
+    release: str | None = None
+    at: str = ""
+    """The file that had the response."""
+
+
 class Recording(Base, tag="recording"):
     """The header: the schema, and the release and membership, or the model with its version, bounds and variants."""
 
@@ -108,6 +144,14 @@ class Recording(Base, tag="recording"):
     """The time of the last line in each server's log. That line may have no event, but shows that the server ran."""
     tree_faults: tuple[TreeFault, ...] = ()
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
+    refuted_mismatches: tuple[int, ...] = ()
+    """The servers whose data trees do not confirm the digest mismatches that they logged."""
+    last_probes: tuple[Probe, ...] = ()
+    """The last probe of each server."""
+    served_probes: tuple[Probe, ...] = ()
+    """Every probe, also of an earlier archive, that shows a zxid of a server with a quorum."""
+    surviving_archive: tuple[str, Hex] | None = None
+    """The name and the last commit of an earlier archive whose commits have survived."""
     has_doubtful_files: bool = False
     """Whether the files of the exported recording had a reason against a pass that its events do not show."""
     event_count: int | None = None

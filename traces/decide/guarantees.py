@@ -78,7 +78,9 @@ def _decide_archive(outcome: Outcome) -> Outcome:
     if False in evidence or any(zxid and zxid <= archive.zxid for zxid in reused):
         outcome = outcome.add_problems(Problem(ProblemKind.BEHIND_ARCHIVE))
         return replace(outcome, earlier_archive=replace(archive, verdict="lost"))
-    is_kept = all(evidence) and not (outcome.has_possible_loss or _may_be_violated(FIRST_GUARANTEE, outcome))
+    # After a split brain, the commits may have survived on only one side.
+    is_doubted = outcome.has_possible_loss or outcome.safety == "unsafe"
+    is_kept = all(evidence) and not (is_doubted or _may_be_violated(FIRST_GUARANTEE, outcome))
     return replace(outcome, earlier_archive=replace(archive, verdict="survived" if is_kept else "undecided"))
 
 

@@ -11,7 +11,7 @@ from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.disks.unlinked import has_other_history
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Collection, Mapping
 
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.earlier_archives import Archive
@@ -20,11 +20,16 @@ if TYPE_CHECKING:
 
 
 def is_tree_continued(
-    recording: OpenRecording, histories: Mapping[int, ServerHistory], archive: Archive, zxid: int
+    recording: OpenRecording,
+    histories: Mapping[int, ServerHistory],
+    archive: Archive,
+    zxid: int,
+    agreeing: Collection[int],
 ) -> bool | None:
     """Return whether the newest disk has the tree that follows from the archive, or ``None`` if that is unknown.
 
-    The archive's commits end at ``zxid``.
+    The archive's commits end at ``zxid``. The later disks of the servers ``agreeing`` have equal trees, so any of them
+    can link the newest one to the archive.
     """
     with suppress(UnreadableError):  # the rules report damage
         reader = DiskReader(recording, histories)
@@ -34,15 +39,16 @@ def is_tree_continued(
         if not (later and earlier):
             return None
         newest = max(later, key=lambda disk: (disk.is_sound, disk.current_epoch, disk.last_zxid))
+        equal = [disk for disk in later if disk is not newest and {disk.server, newest.server} <= {*agreeing}]
         # A negative id is that of a copy.
-        trees = compare_replicas(
-            {newest.server: newest.files} | {-1 - each.server: each.files for each in earlier}
-        )
-        if trees.unfinished:
-            return None
-        compared = {each.server for each in trees.replicas}
-        if newest.server in compared and len(compared) > 1:
-            return _judge_differences(trees, newest.server)
+        copies = {-1 - each.server: each.files for each in earlier}
+        for disk in (newest, *(each for each in equal if each.last_zxid >= zxid)):
+            trees = compare_replicas({disk.server: disk.files} | copies)
+            if trees.unfinished:
+                return None
+            compared = {each.server for each in trees.replicas}
+            if disk.server in compared and len(compared) > 1:
+                return _judge_differences(trees, disk.server)
         committed = (disk for disk in earlier if disk.snapshot_end <= disk.covered_or_logged_zxid <= zxid)
         older = max(committed, key=lambda disk: disk.last_zxid, default=None)
         if older and newest.is_sound and has_other_history(older, newest):

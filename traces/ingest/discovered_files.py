@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import cached_property
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.ingest.archive_paths import RealFolders
 from zabcheck.traces.ingest.settings import Settings
 from zabcheck.traces.readers.four_letter_words import read_server_reports
+from zabcheck.traces.results.server_reports import ServerReports
 
 if TYPE_CHECKING:
     from zabcheck.formats.errors import UnreadableError
@@ -17,7 +19,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.ingest.unread_archives import UnreadArchive
     from zabcheck.traces.readers.jepsen_format import JepsenFormat
     from zabcheck.traces.readers.logs.files import ServerLog
-    from zabcheck.traces.results.server_reports import ServerReports
+    from zabcheck.traces.results.server_reports import ServerReport
 
 UNKNOWN_OWNER_HINT = "put the file in a directory that contains the server's myid, or in one named s1, s2, …"
 
@@ -36,6 +38,9 @@ class DiscoveredFiles:
     server_reports: dict[int, list[Source]] = field(default_factory=dict)
     # The same, from an earlier archive. They do not show the final state.
     earlier_reports: dict[int, list[Source]] = field(default_factory=dict)
+    # From the headers of event files.
+    stored_reports: list[ServerReport] = field(default_factory=list)
+    stored_served_zxids: list[tuple[str, ServerReport]] = field(default_factory=list)
     captures: list[Source] = field(default_factory=list)
     histories: list[Source] = field(default_factory=list)
     # These do not count as evidence of an ensemble.
@@ -88,8 +93,11 @@ class DiscoveredFiles:
 
     @cached_property
     def probes(self) -> ServerReports | None:
-        """The content of `server_reports`. Read it only after all files are classified."""
-        return read_server_reports(self.server_reports)
+        """The last report of each server. Read it only after all files are classified."""
+        stored = {each.server: each for each in sorted(self.stored_reports, key=attrgetter("server"))}
+        if self.server_reports or not stored:
+            return read_server_reports(self.server_reports)
+        return ServerReports(tuple(stored.values()))
 
     @property
     def has_jepsen_history(self) -> bool:

@@ -47,7 +47,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         return max((time for time in times if time is not None), default=recording.stored_log_ends.get(sid))
 
     return ServerInventory(
-        supplied=frozenset({*files.logs, *files.disks, *files.server_reports, *files.server_folders})
+        supplied=frozenset({*files.logs, *files.disks, *by_server, *files.server_folders})
         | (frozenset(files.named_servers) & frozenset(recording.members.sids)),
         with_log=frozenset(files.logs),
         anonymous=files.anonymous_server,

@@ -37,6 +37,7 @@ from zabcheck.traces.ingest.inputs import UNFINISHED_PATTERN, expand_inputs
 from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.recording import OpenRecording
 from zabcheck.traces.ingest.server_lists import find_list_in_force
+from zabcheck.traces.ingest.stored_probes import decode_probes
 from zabcheck.traces.membership.config_events import build_config_history
 from zabcheck.traces.membership.members import build_recorded_ensemble
 from zabcheck.traces.readers.jepsen_format import make_jepsen_error
@@ -95,6 +96,9 @@ def open_recording(
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
     if files.is_synthetic:
         notes.append(SYNTHETIC_NOTE)
+    headers = list(filter(None, map(read_header, files.event_files)))
+    files.stored_reports += (report for each in headers for _, report in decode_probes(each.last_probes))
+    files.stored_served_zxids += chain.from_iterable(decode_probes(each.served_probes) for each in headers)
     configured = _read_configuration(files, configuration, read_errors, notes)
     root = f"{names[0].rstrip('/')}/" if names else ""
     missing_logs = _list_missing_logs(files)
@@ -102,7 +106,6 @@ def open_recording(
     notes += dict.fromkeys(map(_describe_missing_logs, missing_logs))
     notes += check_last_lines(files.event_files, chain(*list_rotations(files)))
 
-    headers = list(filter(None, map(read_header, files.event_files)))
     header = next(iter(headers), None)
     if any(each.has_doubtful_files for each in headers):
         read_errors.append(DOUBTFUL_EXPORT)
@@ -144,7 +147,7 @@ def open_recording(
         warnings=() if isinstance(remark, str) else (remark.text,),
         is_one_ensemble=configured.is_one_ensemble,
         removed_servers=configured.removed_servers,
-        stored_tree_faults=frozenset(fault for each in headers for fault in each.tree_faults),
+        stored_headers=tuple(headers),
     )
     if redaction is None:
         return recording

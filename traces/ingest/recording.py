@@ -12,7 +12,7 @@ from __future__ import annotations
 import heapq
 from dataclasses import dataclass, field, replace
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from msgspec import structs
 
@@ -36,6 +36,7 @@ from zabcheck.traces.ingest.inventory import build_inventory
 from zabcheck.traces.ingest.log_events import read_rotated_log
 from zabcheck.traces.ingest.member_inference import EXPORTER_NAME
 from zabcheck.traces.ingest.owners import get_basename
+from zabcheck.traces.ingest.stored_probes import encode_probe
 from zabcheck.traces.membership.config_events import (
     encode_membership,
 )
@@ -47,12 +48,12 @@ from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
-    from zabcheck.traces.event import Base, TreeFault
+    from zabcheck.traces.event import Base
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.deduplication import SourceSelection
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
@@ -104,8 +105,7 @@ class OpenRecording:
     snapshot_scans: dict[Source, data_dir.SnapshotScan] = field(
         default_factory=dict, repr=False, compare=False
     )
-    # From the headers of all event files.
-    stored_tree_faults: frozenset[TreeFault] = frozenset()
+    stored_headers: tuple[Recording, ...] = ()  # of all event files
     unfinished_files: tuple[Source, ...] = ()  # see `name_unfinished`
     earlier_archive: Archive | None = None
     warnings: tuple[str, ...] = ()  # the notes that every front end shows
@@ -151,10 +151,8 @@ class OpenRecording:
             track="recording", seq=0, release=self.members.release, made_by=EXPORTER_NAME, **membership
         )
 
-    def export_events(
-        self, tree_faults: Iterable[TreeFault] = (), *, has_doubtful_files: bool = False
-    ) -> Iterator[Base]:
-        """Yield the recording in its stored form: the header, then every event of every view once."""
+    def export_events(self, **findings: Any) -> Iterator[Base]:
+        """Yield the stored form: the header with the fields ``findings``, then every event of every view once."""
         if self.model_name is not None:
             yield from self.read_events()  # only the stored header names the model
             return
@@ -163,15 +161,18 @@ class OpenRecording:
             sid: end for sid in sorted({*self.files.logs, *self.stored_log_ends}) if (end := read_end(sid))
         }
         release = None if self.members.is_release_assumed else self.members.release
-        faults = tuple(sorted(self.stored_tree_faults.union(tree_faults)))
+        reports = self.files.probes.reports if self.files.probes else ()
         header = structs.replace(
             self.build_header(),
             release=release,
             logs=self.log_counts,
             log_ends=ends,
-            tree_faults=faults,
-            has_doubtful_files=has_doubtful_files,
+            last_probes=tuple(map(encode_probe, reports)),
+            served_probes=tuple(
+                encode_probe(report, self.redact_file_path(name)) for name, report in self.list_served_zxids()
+            ),
             event_count=count_events(self._read_exported_events(has_runs=True)),
+            **findings,
         )
         yield header
         yield from self._read_exported_events(has_runs=False)
@@ -272,7 +273,9 @@ class OpenRecording:
 
     def list_served_zxids(self) -> list[tuple[str, ServerReport]]:
         """Return `four_letter_words.list_served_zxids` for the probes of all archives."""
-        return [*list_served_zxids(self.files.earlier_reports), *list_served_zxids(self.files.server_reports)]
+        files = self.files
+        read = map(list_served_zxids, (files.earlier_reports, files.server_reports))
+        return [*files.stored_served_zxids, *chain.from_iterable(read)]
 
     def list_final_disks(self) -> dict[int, Sequence[Source]]:
         """Return the files of each server's disk, if it has any, without those of copies."""

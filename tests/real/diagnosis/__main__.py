@@ -58,7 +58,11 @@ def build_parser() -> argparse.ArgumentParser:
     operator.add_argument(
         "--restarts", action="store_true", help="only restart the servers, in turn or all at once"
     )
-    operator.add_argument("--losing", action="store_true", help="skip the seeds that are unlikely to lose")
+    operator.add_argument(
+        "--losing",
+        action=argparse.BooleanOptionalAction,
+        help="only the seeds that are likely to lose, or only the others",
+    )
     busy = commands.add_parser("busy", help="record copies of busy ensembles, like `record`")
     busy.add_argument("--copies", type=int, default=4, help="of each ensemble, before its loss")
     failover = commands.add_parser("fail-over", help="record four leader changes per ensemble, like `record`")
@@ -115,7 +119,7 @@ def run_recorder(options: argparse.Namespace, jar_dirs: Mapping[str, Path]) -> I
         return record(options.folder, list(map(Plan, seeds, faults)), jar_dirs, options.jobs)
     if options.command == "operate":
         plans, module = list(map(draw_restart if options.restarts else draw_plan, seeds)), run
-        plans = [plan for plan in plans if plan.is_likely_to_lose or not options.losing]
+        plans = [plan for plan in plans if options.losing in (None, plan.is_likely_to_lose)]
     elif options.command == "busy":
         plans, module = [BusyPlan(seed, options.copies) for seed in seeds], busy_run
     else:

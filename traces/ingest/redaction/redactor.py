@@ -190,11 +190,24 @@ def _redact_client_error(redactor: Redactor, error: str) -> str:
     return known or redactor.assign_pseudonym("error", error)
 
 
+def _redact_probes(redactor: Redactor, probes: Iterable[events.Probe]) -> tuple[events.Probe, ...]:
+    return tuple(
+        structs.replace(
+            probe,
+            release=probe.release and redactor.redact_release(probe.release),
+            at=probe.at and redactor.redact_file_path(probe.at),
+        )
+        for probe in probes
+    )
+
+
 # By event class and field name. A subclass inherits the policies of its bases.
 FIELD_REDACTORS: dict[type[Base], dict[str, FieldRedactor]] = {
     events.Base: {"track": Redactor.redact_track, "at": Redactor.redact_location},
     events.Recording: {
         "release": Redactor.redact_release,
+        **dict.fromkeys(("last_probes", "served_probes"), _redact_probes),
+        "surviving_archive": lambda redactor, archive: (redactor.redact_file_path(archive[0]), archive[1]),
         "made_by": _keep_if_in(known_text.EVENT_WRITERS, "tool"),
         **dict.fromkeys(("model", "violates"), Redactor.redact_model_text),
         **dict.fromkeys(("bounds", "variants", "file_options", "initial"), _redact_model_values),
@@ -259,7 +272,7 @@ PROTOCOL_NUMBERS = frozenset(
     """seq server wall schema voters observers groups weights logs last code milliseconds count zxid digest sender
     leader epoch round version to peer learner max_committed min_committed last_processed peer_last supporters body
     log_ends event_count skipped snapshot digest_zxid type cxid accepted current pending start end seen mzxid czxid
-    token position model_version occurrences bare_body tree_faults""".split()  # noqa: SIM905
+    token position model_version occurrences bare_body tree_faults refuted_mismatches""".split()  # noqa: SIM905
 )
 
 
