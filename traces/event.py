@@ -121,6 +121,8 @@ class Recording(Base, tag="recording"):
     groups: dict[int, tuple[int, ...]] = {}
     """The members of each group of a hierarchical quorum."""
     weights: dict[int, int] = {}
+    upgrades_sessions: bool | None = None
+    """Whether the servers can upgrade a local session, which a client may then use before its creation commits."""
     made_by: str | None = None
     model: str | None = None
     """The model's name, if the recording consists of a model's own steps."""
@@ -142,6 +144,8 @@ class Recording(Base, tag="recording"):
     """The safety property that the exported steps violate, if they are a counterexample."""
     log_ends: dict[int, float] = {}
     """The time of the last line in each server's log. That line may have no event, but shows that the server ran."""
+    has_info_log: bool = False
+    """Whether some server's log has a line at INFO level or below. That line may have no event either."""
     tree_faults: tuple[TreeFault, ...] = ()
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
     refuted_mismatches: tuple[int, ...] = ()

@@ -224,7 +224,7 @@ class LiveValidator:
             outcome = replace(outcome, incident=replace(incident, followers=tuple(sorted(followers))))
         if self.recording.files.has_jepsen_history:
             outcome = add_history_check(outcome, build_skipped_check(UNCHECKED_HISTORY), 0)
-        outcome = add_blind_spots(outcome, [copy.final_histories], copy.members.voters, self._logs)
+        outcome = add_blind_spots(outcome, [copy.final_histories], copy.members.voters, copy.inventory)
         return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)
 
 

@@ -136,7 +136,7 @@ def test_documented_setup_decides_a_failover_and_shows_a_restore(
         for path in ensemble.folder.glob("s?/output/*.log"):
             path.unlink()
         has_warned, outcome = collect("console")
-        assert (has_warned, outcome.status) == (True, Status.HEALTHY)
+        assert (has_warned, outcome.status, outcome.safety) == (True, Status.INCONCLUSIVE, "undecided")
         assert outcome.overwritten_logs.servers == SIDS
     finally:
         ensemble.stop()

@@ -53,11 +53,12 @@ def test_an_export_keeps_a_suspected_loss_since_an_earlier_archive(tmp_path):
 def test_an_export_keeps_the_doubt_about_wiped_disks(tmp_path):
     root, events = unpack("full-restart", tmp_path), tmp_path / "events.jsonl"
     assert main(["trace", str(root), "--output", str(events)]) == 0
-    assert validate(events).status == "healthy"
+    assert validate(events).shows_no_fault
     for path in list(root.glob("s?/version-2/*")):
         path.unlink()
     assert main(["trace", str(root), "--output", str(events)]) == 0
-    assert (validate(events).status, validate(events).safety) == ("inconclusive", "undecided")
+    outcome = validate(events)
+    assert (outcome.status, outcome.safety, outcome.shows_no_fault) == ("inconclusive", "undecided", False)
 
 
 def test_an_earlier_export_does_not_hide_diverged_disks(tmp_path):

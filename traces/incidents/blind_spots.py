@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.history.server import Period, ServerHistory
     from zabcheck.traces.results.guarantees import LeaderChange
+    from zabcheck.traces.results.inventory import ServerInventory
     from zabcheck.traces.results.outcome import Outcome
 
 
@@ -33,7 +34,7 @@ def add_blind_spots(
     outcome: Outcome,
     views: Sequence[Mapping[int, ServerHistory]],
     voters: Collection[int],
-    with_log: Iterable[int],
+    inventory: ServerInventory,
 ) -> Outcome:
     """Return the outcome with the limits of its logs, and with a problem if they could hide a loss.
 
@@ -41,18 +42,19 @@ def add_blind_spots(
         outcome: a decided outcome.
         views: the histories of each view, since a server may also append to a second log.
         voters: the voters of the ensemble.
-        with_log: the servers whose logs were supplied.
+        inventory: the supplied files.
     """
     if (changes := outcome.leader_changes) is None:
         return outcome
-    has_info_log = any(history.logs_info for view in views for history in view.values())
+    histories = (history for view in views for history in view.values())
+    has_info_log = any(history.logs_info for history in histories) or inventory.has_info_log()
     outcome = replace(
         outcome,
         overwritten_logs=_find_overwritten_logs(views, voters, changes),
-        silent_servers=() if has_info_log else tuple(sorted(with_log)),
+        silent_servers=() if has_info_log else tuple(sorted(inventory.with_log)),
     )
     undecided = [each for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"]
-    if outcome.safety == "unsafe" or not undecided:
+    if outcome.safety == "unsafe" or outcome.has_possible_loss or not undecided:
         return outcome
     if not has_info_log:
         problem = Problem(ProblemKind.NO_INFO_LOG, outcome.silent_servers)

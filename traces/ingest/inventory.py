@@ -59,6 +59,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         duplicate_ids=frozenset(files.duplicate_ids),
         ports={sid: (address.election_port, address.quorum_port) for sid, address in endpoints.items()},
         read_last_line_time=read_last_line_time,
+        has_info_log=lambda: _has_info_log(recording),
         may_lack_files=recording.may_lack_files,
         is_one_ensemble=recording.is_one_ensemble,
         removed=recording.removed_servers,
@@ -124,6 +125,21 @@ def _has_empty_folder(recording: OpenRecording, sid: int, configured: PurePosixP
     # A folder without an owner may be this server's.
     empty = (folder for owner in (sid, None) for folder in recording.files.empty_folders.get(owner, ()))
     return any(unpack_path(folder).name in names for folder in empty)
+
+
+def _has_info_log(recording: OpenRecording) -> bool:
+    logs = (log for groups in recording.files.logs.values() for group in groups.values() for log in group)
+    return any(header.has_info_log for header in recording.stored_headers) or any(map(_has_info_line, logs))
+
+
+def _has_info_line(log: ServerLog) -> bool:
+    # A container's entry point prints a level too, but neither a thread nor a class.
+    with suppress(UnreadableError, StopSearch):
+        return any(
+            line.level in ("INFO", "DEBUG", "TRACE") and (line.thread or line.class_name)
+            for line in log.read_outline()
+        )
+    return False
 
 
 def _has_standalone_thread(logs: Iterable[ServerLog]) -> bool:

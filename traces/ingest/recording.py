@@ -156,7 +156,8 @@ class OpenRecording:
         if self.model_name is not None:
             yield from self.read_events()  # only the stored header names the model
             return
-        read_end = build_inventory(self).read_last_line_time
+        inventory = build_inventory(self)
+        read_end = inventory.read_last_line_time
         ends = {
             sid: end for sid in sorted({*self.files.logs, *self.stored_log_ends}) if (end := read_end(sid))
         }
@@ -165,8 +166,10 @@ class OpenRecording:
         header = structs.replace(
             self.build_header(),
             release=release,
+            upgrades_sessions=self.members.upgrades_sessions,
             logs=self.log_counts,
             log_ends=ends,
+            has_info_log=inventory.has_info_log(),
             last_probes=tuple(map(encode_probe, reports)),
             served_probes=tuple(
                 encode_probe(report, self.redact_file_path(name)) for name, report in self.list_served_zxids()

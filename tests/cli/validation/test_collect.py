@@ -16,7 +16,7 @@ import pytest
 from tests.docs.test_collection_script import DATA_FILES, TOOLS, create_server
 from tests.errors import is_one_error
 from tests.traces import outages
-from tests.traces.incidents.test_blind_spots import restart_all
+from tests.traces.incidents.test_blind_spots import SILENT_OUTPUT, restart_all
 from tests.waiting import TIMEOUT, wait_until
 from zabcheck import Limits, __version__, api
 from zabcheck.cli.validation import collect
@@ -553,6 +553,16 @@ def test_warns_of_overwritten_logs_and_still_succeeds(zabcheck, hosts, monkeypat
     outcome = zabcheck("collect", "--docker", *MEMBERS, *OPTIONS)
     assert (outcome.status, outcome.out.split(":")[0]) == (0, "collected")
     assert ("#keep-the-logs" in outcome.out) == bool(overwritten)
+
+
+@pytest.mark.slow
+def test_warns_of_servers_that_log_nothing(zabcheck, hosts, monkeypatch):
+    monkeypatch.setattr(collect, "VALIDATION_SECONDS", TIMEOUT)
+    for log in hosts.glob("zk?/logs/zookeeper.log"):
+        log.write_text(SILENT_OUTPUT)
+    outcome = zabcheck("collect", "--docker", *MEMBERS, *OPTIONS)
+    assert (outcome.status, outcome.out.split(":")[0]) == (0, "collected")
+    assert "INFO logging is off on servers 1, 2 and 3" in " ".join(outcome.out.split())
 
 
 @pytest.mark.slow

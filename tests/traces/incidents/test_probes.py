@@ -106,12 +106,15 @@ def test_headline_dates_the_last_sign_of_service(tmp_path, probes, second, expec
     logs[3].second = 30
     logs[3].say("PurgeTxnLog", "a line that is no event")
     outcome = validate(write(tmp_path, logs, probes, second))
-    assert format_status_line(outcome) == f"healthy: server 3 is the leader {expected}"
+    assert format_status_line(outcome).split("; ")[0] == f"healthy: server 3 is the leader {expected}"
 
 
 @pytest.mark.slow
 def test_headline_does_not_extend_a_leader_past_a_shutdown(tmp_path):
-    expected = "healthy: server 3 was the leader until 2026-03-01 04:01:00 (shutdown assumed)"
+    expected = (
+        "conforms: the servers have stopped; server 3 was the leader until 2026-03-01 04:01:00; "
+        "the ensemble was created at 2026-03-01 04:00:01"
+    )
     assert format_status_line(validate(write(tmp_path, stopped(), {}))) == expected
 
 

@@ -276,7 +276,8 @@ def test_later_probes_alone_are_a_part_of_the_recording(recordings, tmp_path):
             probe.read_text().replace(" at 2027", " at 2028")
         )
     outcome = validate([recordings / "full-restart/after", tmp_path])
-    assert (outcome.status, outcome.earlier_archive, len(outcome.leader_changes)) == ("healthy", None, 2)
+    assert (outcome.earlier_archive, len(outcome.leader_changes)) == (None, 2)
+    assert list_kinds(outcome) == [ProblemKind.OVERWRITTEN_LOGS]
 
 
 @pytest.mark.slow

@@ -121,7 +121,9 @@ class SynchronizationRule(Rule):
 
     def _on_role_taken(self, event: RoleTaken) -> None:
         """Note a server that takes a role without having logged its last zxid in an election."""
-        self._took_role_without_election |= {event.server} - self._logged_zxid_since_last_role
+        if event.server not in self._logged_zxid_since_last_role:
+            self._took_role_without_election.add(event.server)
+            self._possible_leaders[event.server].clear()  # a reconfiguration may have named another leader
         self._logged_zxid_since_last_role.discard(event.server)
 
     def _on_notified(self, event: Notified) -> None:
