@@ -63,6 +63,11 @@ class Result(NamedTuple):
         return any(status == HEALTHY or verdict == "survived" for status, verdict in self.with_archive)
 
     @property
+    def reports_loss_with_archive(self) -> bool:
+        status, verdict = self.with_archive[-1]
+        return status == DATA_LOSS or verdict == "lost"
+
+    @property
     def statuses(self) -> set[str | None]:
         return {self.reported, self.rotated, self.last_start, *(status for status, _ in self.with_archive)}
 
@@ -173,6 +178,11 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
         count_share(
             "since the last start: no loss and equal trees, the first archive has survived",
             [r.with_archive[-1:] == ((HEALTHY, "survived"),) for r in intact if r.ends_equal],
+            TARGET_PERCENT,
+        ),
+        count_share(
+            "since the last start: loss, reported with the archive before it",
+            [r.reports_loss_with_archive for r in lossy if r.with_archive],
         ),
     ]
 
