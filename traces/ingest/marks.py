@@ -98,7 +98,10 @@ MARKS = {
         r"|\.(?:log|out|cfg)(?![a-z])|(?:report|result)s?\.txt$))(?=[^/]*(?:history|jepsen|\.edn(?![a-z])))[^/]*)$",
         text=(rb"(?i)invoke", _INVOCATION),
     ),
-    Kind.STEP_LOG: Marks(_WITH_MODEL, text=(rb'"action"', rb'(?m)^\W{0,4}\{.*"action"\s*:')),
+    # "action" alone is also the key of a harness's list of faults.
+    Kind.STEP_LOG: Marks(
+        _WITH_MODEL, text=(rb'"action"', rb'(?m)^\W{0,4}\{(?=.*"action"\s*:).*"(?:args|state)"\s*:\s*[{\[]')
+    ),
     Kind.ITF_TRACE: Marks(_WITH_MODEL, text=(rb'"states"\s*:\s*\[', rb'"(?:vars|#meta)"\s*:')),
     Kind.SERVER_LOG: Marks(
         "copy it again as plain text", text=(rb"\[myid", rb":\d\d:\d\d.{0,200}\[myid[:=]")
