@@ -54,6 +54,7 @@ def _match_keys(*keys: bytes) -> tuple[bytes, ...]:
     return tuple(rb"""%b(?<=["']%b)\\?["']\s*:""" % (key, key) for key in keys)
 
 
+_LINE_START = rb"^[ \t\xbb-\xff]*+"  # with any byte order mark
 _COMPRESSED = r"(?:\.(?:gz|bz2|xz|zst|lz4))?$"
 _WHOLE_JSON = "save all of it as JSON Lines in UTF-8, without other text"
 _WITH_MODEL = "validate it separately, with `--model`"
@@ -62,9 +63,10 @@ _INVOCATION = (
     rb"(?is)\d[ \t]++:invoke[ \t]++:\w|:type[\s,]++:invoke\b"
     rb'|process".{0,200}type"\s*+:\s*+":?invoke"|type"\s*+:\s*+":?invoke".{0,200}process"'
 )
+# A harness's own records may quote a probe within a line.
 _SERVER_MODE = (
-    rb'(?:Mode:|server_state"?\s*+:?)\s*+"?(?:leader|follower|observer|standalone|read-only)\b'
-    rb"|instance is not currently serving requests"
+    rb'(?m)(?:%b(?:Mode:|zk_server_state)|"server_state"\s*+:)\s*+"?(?:leader|follower|observer|standalone|read-only)\b'
+    rb"|%bThis ZooKeeper instance is not currently serving" % (_LINE_START, _LINE_START)
 )
 MARKS = {
     Kind.CAPTURE: Marks(
@@ -109,7 +111,7 @@ MARKS = {
     Kind.PROBE: Marks("save the output of each probe alone, as plain text", text=(_SERVER_MODE,)),
     Kind.CONFIGURATION: Marks(
         "save it as zoo.cfg in plain text, with lines such as server.1=HOST:2888:3888",
-        text=(rb"server\.\d", rb"(?m)^[ \t\xbb-\xff]*server\.\d+[ \t=:]++\S+:\d+:\d+"),
+        text=(rb"server\.\d", rb"(?m)%bserver\.\d+[ \t=:]++\S+:\d+:\d+" % _LINE_START),
     ),
 }
 # The times of a log and the members of an archive decide whether it matters; see `unread_logs` and `unread_archives`.

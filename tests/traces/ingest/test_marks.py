@@ -147,7 +147,7 @@ def test_marks_of_each_kind_rule_out_a_pass(kind, root):
 
 def test_files_without_marks_are_only_listed(root):
     (root / "notes.txt").write_text('the client did an op on server.1\n{"client": "a"}\n')
-    (root / "faults.jsonl").write_text('{"action": "kill", "server": 1}\n')
+    (root / "faults.jsonl").write_text('{"action": "kill", "srvr": ["Mode: leader"]}\n')
     (root / "README.md").write_text(BANNER + repr(HISTORY))
     (root / "zoo.cfg.orig").write_bytes((root / "zoo.cfg").read_bytes())
     outcome = validate(root)
