@@ -201,9 +201,11 @@ class Loaded(Base, tag="loaded"):
     zxid: Hex
     digest: int | None = None
     skipped: int = 0
-    """The least number of transactions after the snapshot that the replay lacked."""
+    """The least number of transactions that the replay lacked, judging by the epoch of ``zxid`` alone."""
     snapshot: Hex | None = None
     """The zxid in the name of the snapshot that was loaded."""
+    replayed: int | None = None
+    """The number of transactions that were replayed on it."""
 
 
 class Looking(Base, tag="looking"):

@@ -26,7 +26,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, PENDING_EPOCH
-from zabcheck.formats.zxids import get_counter, get_epoch
+from zabcheck.formats.zxids import MIN_TEST_COUNTER, get_counter, get_epoch
 from zabcheck.model.zookeeper.catalog.versions import FIXED, MASTER, is_in_ranges
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import summarize_damage
@@ -43,8 +43,6 @@ DELETES_EMPTY_LAST_LOG = "since 3.9.3"  # ZOOKEEPER-2332
 REJECTS_GAP = "since 3.9.4"  # ZOOKEEPER-4925
 # Stands for a build that has loaded files at which other builds stop.
 LENIENT = "lenient"
-# Tests of the rollover start each epoch near its end, with zookeeper.testingonly.initialZxid.
-MIN_TEST_COUNTER = 2**31
 
 
 def predict_recovery(

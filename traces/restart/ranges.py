@@ -11,12 +11,11 @@ from __future__ import annotations
 from itertools import groupby, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.zxids import get_counter, get_epoch, make_zxid, unpack_zxid
+from zabcheck.formats.zxids import MIN_TEST_COUNTER, get_counter, get_epoch, make_zxid, unpack_zxid
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.presets.restart import RecordedZxid
 from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.storage import Files
-from zabcheck.traces.disks.recovery import MIN_TEST_COUNTER
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:

@@ -14,6 +14,8 @@ if TYPE_CHECKING:
 MAX_EPOCH = 2**31 - 1
 # The first transaction of an ensemble. That of a standalone server is 1.
 FIRST_ZXID = 0x100000001
+# Tests of the rollover start each epoch near its end, with zookeeper.testingonly.initialZxid.
+MIN_TEST_COUNTER = 2**31
 
 
 def get_epoch(zxid: int) -> int:
@@ -32,6 +34,13 @@ def get_counter(zxid: int) -> int:
 def make_zxid(epoch: int) -> int:
     """Return the zxid with counter 0, which marks the start of an epoch and is not a transaction."""
     return epoch << 32
+
+
+def count_in_epoch(after: int, last: int) -> int:
+    """Return the least number of transactions in the epoch of ``last`` that follow ``after``, up to ``last``."""
+    previous = max(after, make_zxid(get_epoch(last)))
+    has_unknown_start = not get_counter(previous) and get_counter(last) >= MIN_TEST_COUNTER
+    return 1 if has_unknown_start else max(last - previous, 0)
 
 
 def unpack_zxid(value: int) -> Zxid:
