@@ -330,7 +330,7 @@ def write_captured_epochs(folder: Path, size: int) -> None:
 INPUT_KINDS = {
     "elections": InputKind(write_elections, 20, 1),
     "findings": InputKind(write_findings, 15, 1),
-    "rotated-logs": InputKind(write_rotated_logs, 20, 0),
+    "rotated-logs": InputKind(write_rotated_logs, 20, 4),  # the restarts are a crash loop
     "election-rounds": InputKind(write_election_rounds, 400, 4),
     "warnings": InputKind(write_warnings, 1000, 0),
     "zip-members": InputKind(write_zip_members, 500, 0),

@@ -44,6 +44,9 @@ def add_disruptions(
     """Return the outcome with its incident's disruptions, each with the remedy for its cause, and the other errors."""
     if (incident := outcome.incident) is None:
         return outcome
+    if intervals and intervals[-1].is_recurring:
+        # The intervals within a crash loop are parts of the ongoing disruption.
+        intervals = [each for each in intervals if each.end <= (incident.outage_start or math.inf)]
 
     def read_last_sign(sid: int) -> float | None:
         history = histories.get(sid) or ServerHistory(sid)

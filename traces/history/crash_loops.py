@@ -66,7 +66,12 @@ def stop_if_looping(
         return history
     stop = replace(periods[loop[0]], state=State.STOPPED, last=periods[loop[-1]].last)
     errors = _count_crashes([periods[index] for index in loop])
-    return replace(history, periods=(*periods[: loop[0]], stop), errors={**history.errors, **errors})
+    return replace(
+        history,
+        periods=(*periods[: loop[0]], stop),
+        loop_periods=periods[loop[0] :],
+        errors={**history.errors, **errors},
+    )
 
 
 def _list_recent_crashes(periods: Sequence[Period]) -> list[int]:

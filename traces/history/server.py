@@ -104,6 +104,8 @@ class ServerHistory(Struct, frozen=True):
     # The remaining fields are set after the last event.
     probe: ServerReport | None = None  # unless it proves nothing, or the logs have later evidence
     clock_offsets: Mapping[int, float] = {}  # by sid: its clock minus this one
+    # The periods of a crash loop, for which the last of `periods` stands.
+    loop_periods: tuple[Period, ...] = ()
     probed_release: str | None = None  # even of a superseded probe, unless the server has started since
 
     # Periods
@@ -111,6 +113,11 @@ class ServerHistory(Struct, frozen=True):
     @property
     def current(self) -> Period:
         return self.periods[-1]
+
+    @property
+    def logged_periods(self) -> tuple[Period, ...]:
+        """The periods, with each run of a crash loop."""
+        return (*self.periods[:-1], *self.loop_periods) if self.loop_periods else self.periods
 
     def find_period(self, *states: State) -> Period:
         """Return the latest period in one of these states, or else an UNKNOWN one."""

@@ -44,7 +44,7 @@ def list_state_changes(history: ServerHistory, offset: float) -> list[StateChang
     """Return a server's changes in order of time, with ``offset`` subtracted. Its clock may have been set back."""
     changes: list[StateChange] = []
     time, state, log_end = -math.inf, State.UNKNOWN, (history.log_end_time or 0) - offset
-    for period in history.periods:
+    for period in history.logged_periods:
         event = period.start
         times = [max(wall - offset, time) for wall in (period.previous_time, period.time) if wall is not None]
         # A notification shows the role in the log's middle, and the role's leader may have failed already.
@@ -96,17 +96,22 @@ class IntervalFinder:
         else:
             self._on_stopped(change)
 
-    def end_in_outage(self, start: float, end: float) -> None:
-        """Record the last interval. ``start`` applies if the outage shows only in logs that were not replayed."""
+    def end_in_outage(self, start: float, end: float, last_service: float | None) -> None:
+        """Record the last interval. ``start`` applies if the outage shows only in logs that were not replayed.
+
+        ``last_service`` is the last time at which a server in a crash loop may have served.
+        """
+        is_recurring = last_service is not None and last_service > start
         start = max(start, self.intervals[-1].end) if self.intervals else start
         interval = (
             self._open
             or self._infer_interval()
             or LeaderlessInterval(start, end, "about", old_leader=self._leader)
         )
-        self.intervals.append(
-            replace(interval, end=max(end, interval.start), precision="at least", is_ongoing=True)
-        )
+        if last_service is not None and not self._open:
+            interval = replace(interval, start=max(interval.start, last_service))
+        interval = replace(interval, end=max(end, interval.start), precision="at least")
+        self.intervals.append(replace(interval, is_ongoing=True, is_recurring=is_recurring))
 
     def _on_refusal(self, change: StateChange) -> None:
         """Date the failure of a leader that logged no end. Idle followers may notice it only after a timeout."""

@@ -7,9 +7,10 @@ import math
 from bisect import bisect_left
 from collections import defaultdict
 from dataclasses import replace
+from itertools import zip_longest
 from typing import TYPE_CHECKING
 
-from zabcheck.traces.event import Activated, Looking, RoleTaken
+from zabcheck.traces.event import Activated, Looking, Refused, RoleTaken
 from zabcheck.traces.history.clocks import MAX_DELAY_SECONDS
 from zabcheck.traces.history.server import State
 from zabcheck.traces.history.warnings import SEVERITY_RANK
@@ -53,7 +54,8 @@ def build_timeline(
     }
     horizon = _find_horizon(histories, changes)
     end = max((histories[sid].log_end_time or 0) - offsets[sid] for sid in offsets)
-    intervals = _list_intervals(changes, members, incident, horizon, end)
+    services = (time - offsets[sid] for sid in offsets for time in _list_loop_services(histories[sid]))
+    intervals = _list_intervals(changes, members, incident, horizon, end, max(services, default=None))
     bursts, symptoms = _merge_warnings(warnings, offsets)
     aligned_bursts = (burst for burst in bursts if burst.server in offsets)
     return IncidentTimeline(
@@ -86,6 +88,15 @@ def _logs_roles(history: ServerHistory) -> bool:
     return history.find_last(Looking, RoleTaken, Activated) is not None
 
 
+def _list_loop_services(history: ServerHistory) -> Iterator[float]:
+    """Yield the time until which each run of a crash loop served. A standalone server whose start fails never did."""
+    for period, following in zip_longest(history.loop_periods, history.loop_periods[1:]):
+        if period.state is State.SERVING and not (following and isinstance(following.start, Refused)):
+            end = following.time if following else history.log_end_time
+            if end is not None:
+                yield end
+
+
 def _find_horizon(
     histories: Mapping[int, ServerHistory], changes: Mapping[int, Sequence[StateChange]]
 ) -> float | None:
@@ -106,6 +117,7 @@ def _list_intervals(
     incident: Incident | None,
     horizon: float | None,
     end: float,
+    last_service: float | None,
 ) -> list[LeaderlessInterval]:
     """Return the intervals without a leader, up to the ``end`` of the logs, which is not positive if unknown."""
     finder = IntervalFinder(members)
@@ -113,7 +125,7 @@ def _list_intervals(
         finder.apply(change)
     # A last interval that is no outage is the shutdown of the ensemble.
     if incident and incident.is_outage and end > 0:
-        finder.end_in_outage(incident.outage_start or end, end)
+        finder.end_in_outage(incident.outage_start or end, end, last_service)
     if horizon is None:
         return finder.intervals
     # A dropped period may have had a leader. But an outage always has its ongoing interval.

@@ -7,6 +7,7 @@ import pytest
 
 from tests.traces.degradations import read_entries
 from tests.traces.outages import ServerLog, save, serving
+from tests.traces.scaled_inputs import build_logs
 from zabcheck import validate
 from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
@@ -283,3 +284,29 @@ def test_standalone_server_that_failed_to_start_is_available_once_it_has_loaded(
         log.say("FileTxnSnapLog", "Snapshotting: 0x0 to /data/version-2/snapshot.0")
     folder = save({1: log}, tmp_path / "logs")
     assert validate(folder / "s1").status is (Status.HEALTHY if has_loaded else Status.OUTAGE)
+
+
+@pytest.mark.parametrize("ends_with_leader", [False, True])
+def test_downtime_counts_no_time_with_a_leader(tmp_path, ends_with_leader):
+    """All servers restart every 61 seconds, and elect a leader in one."""
+    logs = build_logs(7, lambda _: False)
+    if not ends_with_leader:
+        for log in logs:
+            log.start()
+            log.cannot_reach(*({1, 2, 3} - {log.sid}), times=21)
+    outcome = validate(save({log.sid: log for log in logs}, tmp_path / "r"))
+    seconds = [interval.seconds for interval in outcome.timeline.interruptions]
+    assert (outcome.status, seconds) == (Status.OUTAGE, [1] * 6 + [0 if ends_with_leader else 20])
+    assert describe_outcome(outcome)[0].startswith("No lasting leader since 2026-03-01 04:01:01")
+
+
+def test_servers_that_never_serve_between_their_crashes_have_one_downtime(tmp_path):
+    logs = serving()
+    for log in logs.values():
+        for _ in range(4):
+            log.second += 20
+            exit_on_error(log)
+            log.start()
+    outcome = validate(save(logs, tmp_path / "r"))
+    assert [interval.seconds for interval in outcome.timeline.interruptions] == [60]
+    assert describe_outcome(outcome)[0].startswith("No leader since 2026-03-01 04:00:21")
