@@ -27,6 +27,7 @@ _SKIP_REASONS = {
     SkipReason.NO_COMMON_ZXID: "no common zxid can be rebuilt",
     SkipReason.OTHER_HISTORY: "its history omits transactions of another log",
     SkipReason.REUSED_ZXID: "its log has different records with the same zxid",
+    SkipReason.OUT_OF_ORDER: "its log goes back to earlier zxids",
     SkipReason.DAMAGED: "the running tree is damaged",
 }
 

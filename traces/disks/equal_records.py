@@ -61,14 +61,14 @@ def find_different_record(
 
 
 def replays_reused_zxid(runs: Sequence[LogRun], start: int) -> bool:
-    """Return whether a server applies two different records with one zxid to a snapshot that began at ``start``.
+    """Return whether a server applies a second record with some zxid to a snapshot that began at ``start``.
 
     ZooKeeper applies every record from the first one above ``start``, even if its zxid is lower than an earlier one.
     """
     replayed, highest = list(dropwhile(lambda run: run.last <= start, runs)), 0
-    for index, run in enumerate(replayed):
+    for index, run in enumerate(replayed, len(runs) - len(replayed)):
         if run.first <= highest:
-            for earlier, first, last in clip_runs(replayed[:index], run.first, run.last):
+            for earlier, first, last in clip_runs(runs[:index], run.first, run.last):
                 with suppress(UnreadableError):  # the replay reports it
                     if find_different_record(first, last, [earlier], [run]) is not None:
                         return True

@@ -28,6 +28,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import group_by_history, replays_reused_zxid
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees, with_fastest_tree
+from zabcheck.traces.disks.repeated_records import may_replay_differently
 from zabcheck.traces.disks.replay_plan import (
     History,
     find_links,
@@ -100,7 +101,8 @@ def _compare_histories(
     result = comparator.compare()
     # A second history shows as a divergence, so a sound ensemble does not pay for the search.
     if not result.is_diverged or len(histories := group_by_history(comparator.runs_by_server)) < 2:
-        return result.withhold_agreement(comparator.substituted, SkipReason.INCOMPLETE_LOG)
+        result = result.withhold_agreement(comparator.substituted, SkipReason.INCOMPLETE_LOG)
+        return result.withhold_agreement(comparator.unordered, SkipReason.OUT_OF_ORDER)
     parts: list[ReplicaComparison] = []
     trees: dict[int, Mapping[str, bytes]] = {}
     for servers in histories:
@@ -173,6 +175,7 @@ class _Comparator:
         self._epoch_links: dict[int, Link] = {}
         self._skipped: dict[int, SkipReason] = {}
         self.substituted: set[int] = set()
+        self.unordered: set[int] = set()
         self._mismatches: list[DigestMismatch] = []
         self.trees: dict[int, Mapping[str, bytes]] = {}  # the rebuilt ones, by server
 
@@ -238,6 +241,8 @@ class _Comparator:
                 epoch = max(get_epoch(last_zxid), disk.current_epoch * has_epochs)
                 self._pending[server], self._votes[server] = snapshot, _Vote(epoch, last_zxid)
                 self._skipped.pop(server, None)
+                if may_replay_differently(disk.runs, snapshot.start):
+                    self.unordered.add(server)
             else:
                 self._skipped.setdefault(server, SkipReason.EMPTY)
         runs = [run for disk in self._disks.values() for run in disk.runs]
