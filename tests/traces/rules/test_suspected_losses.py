@@ -130,3 +130,25 @@ def test_missing_logs_are_no_suspected_loss_if_the_end_of_their_epoch_is_logged(
         (folder / f"s2/version-2/snapshot.{ONE + 5:x}").unlink()
         (folder / f"s2/version-2/log.{TWO + 1:x}").unlink()
     assert (ProblemKind.EPOCH_WITHOUT_LOGS in list_kinds(validate(folder))) == is_suspect
+
+
+@pytest.mark.parametrize("epoch", [1, 2])
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_matching_digests_do_not_confirm_what_precedes_the_snapshot(tmp_path, epoch, is_lost):
+    """Servers that have loaded a tree without /a compute all later digests from that tree."""
+    leader = Leader(has_digests=True)
+    zxids = [leader.commit(leader.create(path)) for path in ("/a", "/b")]
+    leader.write_snapshot(tmp_path / "older", zxids[0])
+    if epoch == 2:
+        leader.start_epoch(zxids[-1])
+    if is_lost:
+        del leader.tree["/a"]
+    zxids += [leader.commit(leader.create(path)) for path in ("/c", "/d", "/e")]
+    for sid in SERVERS:
+        home = (tmp_path / "older").copy(tmp_path / f"s{sid}")
+        leader.write_snapshot(home, zxids[-2])
+        leader.write_log(home, zxids)
+    outcome = validate([tmp_path / f"s{sid}" for sid in SERVERS])
+    assert (outcome.status, list_kinds(outcome)) == (
+        ("inconclusive", [ProblemKind.TREE_REPLACED]) if is_lost else ("healthy", [])
+    )
