@@ -75,7 +75,17 @@ def needs_plan(
     may_lack_writes = (
         has_duplicates or has_other_folders(recording) or _shows_unlogged_writes(histories, disks)
     )
-    return bool(unfit or (incident and incident.needs_help) or may_differ or may_lack_writes)
+    needs_help = incident and incident.needs_help
+    return bool(unfit or needs_help or may_differ or may_lack_writes or _list_other_log_dirs(recording))
+
+
+def _list_other_log_dirs(recording: OpenRecording) -> tuple[Doubt, ...]:
+    """Return a doubt for each copy that has the name of its ``dataDir``, but not that of its ``dataLogDir``."""
+    return tuple(
+        Doubt(DoubtKind.UNREAD_FOLDER, (sid,), layout.assumed)
+        for sid, layout in recording.layouts.items()
+        if layout.assumed
+    )
 
 
 def _shows_unlogged_writes(histories: Mapping[int, ServerHistory], disks: Mapping[int, DiskHistory]) -> bool:
@@ -118,9 +128,13 @@ def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> Recove
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf())
     search_once = search.cache_searches(search.search_problem)
     restart = search_once(ensemble.build_problem(ensemble.repaired))
+    # The first step of a plan checks which files a server reads, but a pass cannot.
+    unread = _list_other_log_dirs(recording)
     if need is Need.IF_LOSSY and not restart.may_lose_commits:
         undecided = tuple(each for each in restart.limitations if each.kind in UNDECIDED_STARTS)
-        return RecoveryPlan(restart, recording.members.release, doubts=undecided)
+        return RecoveryPlan(restart, recording.members.release, doubts=(*undecided, *unread))
+    if need is Need.UNLESS_SAFE and unread and not restart.is_harmful:
+        return RecoveryPlan(restart, recording.members.release, doubts=unread)
     if need is Need.UNLESS_SAFE and _is_every_start_safe(restart) and ensemble.objection is None:
         return RecoveryPlan(restart, recording.members.release)
     return planner.plan_recovery(ensemble, search_once, recording.kept_choice).plan

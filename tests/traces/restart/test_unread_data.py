@@ -196,3 +196,17 @@ def test_logs_that_no_server_reads_are_not_healthy(tmp_path):
         "inconclusive",
         {"unread folder"},
     )
+
+
+@pytest.mark.parametrize("has_text_logs", [False, True])
+@pytest.mark.parametrize(("log_dir", "is_confirmed"), [("/mnt/logs", True), ("/ssd", False)])
+def test_validate_passes_no_copy_whose_logs_are_not_in_the_named_folder(
+    log_dir, is_confirmed, has_text_logs, tmp_path
+):
+    separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3), log_dir)
+    for sid, log in serving(ALL[0]).items() if has_text_logs else ():
+        (tmp_path / f"s{sid}/zookeeper.log").write_text("".join(log.lines))
+    outcome = validate(tmp_path)
+    assert (outcome.status, outcome.safety) == (
+        ("healthy", "safe") if is_confirmed else ("inconclusive", "undecided")
+    )
