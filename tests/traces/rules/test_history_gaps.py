@@ -47,9 +47,13 @@ def test_a_short_replay_is_a_gap(tmp_path, epoch, snapshot, needed, missing):
     restart(ensemble, 1, snapshot, needed - missing)
     ensemble.look(2, 3)
     ensemble.elect(1, epoch + 1, 2, 3)
-    outcome = ensemble.validate(tmp_path)
-    assert (outcome.status, outcome.holds("P1s"), list_gaps(outcome)) == (
-        ("inconclusive", False, [(1,)]) if missing else ("healthy", True, [])
+    ensemble.write((epoch + 1 << 32) + 1, 1, 2, 3)
+    zxids = [*range(ONE + 1, ONE + 6)]
+    zxids += [(each << 32) + counter for each in (2, 4) if each <= epoch for counter in (1, 2, 3)]
+    outcome = ensemble.validate(tmp_path, dict.fromkeys((1, 2, 3), (*zxids, ensemble.state[1][1])))
+    verdict = outcome.leader_changes[-1].verdicts["P1s"].verdict
+    assert (outcome.status, verdict, list_gaps(outcome)) == (
+        ("inconclusive", "undecided", [(1,)]) if missing else ("healthy", "holds", [])
     )
 
 
