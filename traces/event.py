@@ -204,7 +204,7 @@ class Loaded(Base, tag="loaded"):
     """The least number of transactions that the replay lacked, judging by the epoch of ``zxid`` alone."""
     snapshot: Hex | None = None
     """The zxid in the name of the snapshot that was loaded."""
-    replayed: int | None = None
+    count: int | None = None
     """The number of transactions that were replayed on it."""
 
 

@@ -57,12 +57,13 @@ def test_a_short_replay_is_a_gap(tmp_path, epoch, snapshot, needed, missing):
     )
 
 
-def test_an_event_file_keeps_a_gap_in_an_earlier_epoch(tmp_path):
+@pytest.mark.parametrize(("replayed", "gaps"), [(7, [(1,)]), (8, [])])
+def test_a_redacted_event_file_keeps_a_gap_in_an_earlier_epoch(tmp_path, replayed, gaps):
     ensemble, events = write_epochs(2), tmp_path / "events.jsonl"
-    restart(ensemble, 1, 0, 7)
+    restart(ensemble, 1, 0, replayed)
     ensemble.validate(tmp_path)
-    main(["trace", str(tmp_path / "r"), "-o", str(events)])
-    assert list_gaps(validate(events)) == [(1,)]
+    main(["trace", str(tmp_path / "r"), "--redact", "-o", str(events)])
+    assert list_gaps(validate(events)) == gaps
 
 
 def test_a_replay_needs_no_transaction_that_the_next_epoch_omits(tmp_path):

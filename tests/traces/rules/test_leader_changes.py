@@ -247,6 +247,12 @@ def test_a_quorum_whose_logs_begin_later_may_hide_an_epoch(recordings, name):
 
 
 @pytest.mark.slow
+def test_older_snapshots_show_a_restore_that_later_digests_hide(recordings):
+    outcome = validate(recordings / "rolled-back/after")
+    assert (outcome.status, ProblemKind.TREE_REPLACED in list_kinds(outcome)) == ("inconclusive", True)
+
+
+@pytest.mark.slow
 def test_a_replay_of_too_few_transactions_is_a_gap(recordings):
     """Without digests, server 3 started from an old snapshot after a purge. Its tree then replaced the others."""
     outcome = validate(recordings / "short-replay/after")

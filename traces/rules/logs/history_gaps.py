@@ -86,10 +86,10 @@ def _describe_gap(event: Warned | Loaded, starts: Mapping[int, int]) -> str | No
 
 def _count_skipped(load: Loaded, starts: Mapping[int, int]) -> int:
     """Return how many transactions a replay lacked at least, in the epochs whose ends are known."""
-    if load.snapshot is None or load.replayed is None:
+    if load.snapshot is None or load.count is None:
         return load.skipped
     needed, end = 0, int(load.zxid)
     while end > load.snapshot:
         needed += count_in_epoch(load.snapshot, end)
         end = starts.get(get_epoch(end), 0) if get_epoch(end) > get_epoch(load.snapshot) else 0
-    return max(needed - load.replayed, 0)
+    return max(needed - load.count, 0)
