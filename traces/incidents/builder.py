@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.quorums import Majority
-from zabcheck.traces.event import LearnerCame, Started
+from zabcheck.traces.event import LearnerCame, Looking, Notified, Started, VoteTimeout
 from zabcheck.traces.history.errors import report_errors
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.history.server import State
@@ -18,6 +18,7 @@ from zabcheck.traces.incidents.availability import (
 )
 from zabcheck.traces.incidents.evidence_end import add_evidence_end
 from zabcheck.traces.incidents.leadership import (
+    CLOCK_ERROR_SECONDS,
     correct_inferred_leaders,
     find_departed_learners,
     find_leader_groups,
@@ -206,6 +207,7 @@ def _find_failures(
         return (
             is_unavailable(history, histories, members, inventory)
             and not _rejoined_after_log(history, histories)
+            and not _is_election_end_missing(history, histories)
             and not _stopped_before_election_ended(history, histories)
         )
 
@@ -297,13 +299,17 @@ def _list_servers_of_other_leaders(service: _Service, members: RecordedEnsemble)
     """Return the servers of each quorum that shares none with the leader's, and so may still serve.
 
     Quorums of one list intersect, so only another list lets an earlier leader keep its own. Servers that have not
-    loaded a longer static list can do so without logging a line.
+    loaded a longer static list can do so without logging a line. With dynamic lists, aligned clocks decide.
     """
-    are_lists_static = not members.config_history
-    if service.group is None or not are_lists_static:
+    if not service.groups:
         return []
+    group, are_lists_static = service.group or service.groups[0], not members.config_history
     return [
-        sid for other in service.groups if other.sids.isdisjoint(service.group.sids) for sid in other.sids
+        sid
+        for other in service.groups
+        if other.sids.isdisjoint(group.sids)
+        and (are_lists_static or other.leader.server not in group.leader.clock_offsets)
+        for sid in other.sids
     ]
 
 
@@ -374,6 +380,27 @@ def _rejoined_after_log(history: ServerHistory, histories: Mapping[int, ServerHi
         > end + ELECTION_GRACE_SECONDS
         for leader in histories.values()
         if leader.is_serving and history.server in leader.find_learners(LearnerCame)
+    )
+
+
+def _is_election_end_missing(history: ServerHistory, histories: Mapping[int, ServerHistory]) -> bool:
+    """Return whether a serving peer joined or accepted a server whose log has no role after its last vote."""
+    vote = history.find_last(Looking, VoteTimeout, Notified)
+    has_failed = (
+        history.reported_mode or history.disk.error or any(key.activity == "join" for key in history.errors)
+    )
+    if history.current.state is not State.ELECTING or has_failed or vote is None or vote.wall is None:
+        return False
+
+    def find_contact_time(peer: ServerHistory) -> float | None:
+        if peer.current.leader == history.server:
+            return peer.current.time
+        return peer.find_learners(LearnerCame).get(history.server)
+
+    return any(
+        peer.convert_time(find_contact_time(peer), history.server) > vote.wall - CLOCK_ERROR_SECONDS
+        for peer in histories.values()
+        if peer.is_serving
     )
 
 

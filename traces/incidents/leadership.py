@@ -139,7 +139,10 @@ def _uses_superseded_config(newer: LeaderGroup, older: LeaderGroup, members: Rec
 def _are_concurrent(
     one: LeaderGroup, other: LeaderGroup, histories: Mapping[int, ServerHistory], inventory: ServerInventory
 ) -> bool:
-    """Return whether both leaders answered ``srvr``, or each group logged a line after the other's activation."""
+    """Return whether both leaders answered ``srvr``, or each group logged a line after the other's activation.
+
+    Groups that never exchanged a message may have any offset between their clocks, so their lines have no order.
+    """
     if one.leader.reported_mode and other.leader.reported_mode:
         return True
 
@@ -148,7 +151,7 @@ def _are_concurrent(
             (inventory.read_last_line_time(sid) or histories[sid].log_end_time or 0)
             > rival.convert_time(rival.last_served.time, sid)
             for sid in group.sids & histories.keys()
-            if histories[sid].is_serving
+            if histories[sid].is_serving and sid in rival.clock_offsets
         )
 
     return logs_after(one, other.leader) and logs_after(other, one.leader)

@@ -28,18 +28,24 @@ STALE_LEADER_PATTERN = re.compile(r"Leaders epoch, ([0-9a-f]{1,16}) is less than
 
 
 def find_only_copy(
-    histories: Mapping[int, ServerHistory], group: LeaderGroup | None, disk_zxids: Mapping[int, int]
+    histories: Mapping[int, ServerHistory],
+    group: LeaderGroup | None,
+    disk_zxids: Mapping[int, int],
+    *,
+    trusts_clocks: bool = False,
 ) -> DataLoss | None:
     """Return the loss if servers outside the leader's ``group`` have transactions of a later epoch than the leader's.
 
-    ``disk_zxids`` has the last zxid of each supplied data directory.
+    ``disk_zxids`` has the last zxid of each supplied data directory. With ``trusts_clocks``, clocks whose offset is
+    unknown are taken to agree, so that the result is only a suspicion.
     """
     zxids = {sid: history.disk.last_zxid for sid, history in histories.items()}
     zxids |= {sid: max(zxid, zxids.get(sid, 0)) for sid, zxid in disk_zxids.items()}
     ahead = {
         sid: zxid
         for sid, zxid in zxids.items()
-        if (epoch := _find_leader_epoch(histories.get(sid), group, disk_zxids)) is not None
+        if (epoch := _find_leader_epoch(histories.get(sid), group, disk_zxids, trusts_clocks=trusts_clocks))
+        is not None
         and get_epoch(zxid) > epoch
     }
     if not ahead or (group and ahead.keys() & group.sids):
@@ -131,7 +137,11 @@ def parse_rejected_epoch(reason: str) -> int | None:
 
 
 def _find_leader_epoch(
-    history: ServerHistory | None, group: LeaderGroup | None, disk_zxids: Mapping[int, int]
+    history: ServerHistory | None,
+    group: LeaderGroup | None,
+    disk_zxids: Mapping[int, int],
+    *,
+    trusts_clocks: bool,
 ) -> int | None:
     """Return the epoch of a leader that is not older than the server's data, if the evidence shows one."""
     for key in reversed([*history.errors] if history else []):
@@ -147,6 +157,9 @@ def _find_leader_epoch(
         epoch = max(epoch, get_epoch(disk_zxids[leader.server]))
     if history is None or history.log_end_time is None or leader.reported_mode:
         return epoch
-    # The leader's log may simply end earlier than this server's. Only the clocks can exclude that.
+    # The leader's log may simply end earlier than this server's, unless it shows the later epoch on an earlier disk.
+    has_lost_epoch = any(each.old.epoch >= history.disk.epoch for each in leader.disk.replacements)
+    if not (trusts_clocks or has_lost_epoch or history.server in leader.clock_offsets):
+        return None
     start = leader.convert_time(leader.last_served.time, history.server)
     return epoch if (history.last_served.time or history.log_end_time) < start else None

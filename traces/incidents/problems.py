@@ -9,11 +9,13 @@ from zabcheck.traces.event import LearnerLost
 from zabcheck.traces.history.probes import list_unanswered
 from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.incidents.availability import MAX_JOIN_ATTEMPTS
+from zabcheck.traces.incidents.leadership import LeaderGroup
 from zabcheck.traces.incidents.missing_logs import find_epoch_without_logs
 from zabcheck.traces.incidents.only_copy import (
     find_ahead_of_leader,
     find_detached_quorum,
     find_empty_quorum,
+    find_only_copy,
     find_only_copy_on_disk,
 )
 from zabcheck.traces.results.incident import UnknownStateReason
@@ -101,6 +103,10 @@ def _list_signs_of_loss(
     if loss:
         return  # it explains why a client has seen more than the leader has
     disk_zxids = {sid: disk.last_zxid for sid, disk in disks.items()}
+    if incident.leader in histories and not incident.split_brain:
+        group = LeaderGroup(histories[incident.leader], frozenset((incident.leader, *incident.followers)))
+        if suspected := find_only_copy(histories, group, disk_zxids, trusts_clocks=True):
+            yield Problem(ProblemKind.UNMATCHED_WRITES, suspected.still_on)
     if refusal := losses.refusals.find_unexplained(incident.leader, histories, disk_zxids):
         yield Problem(ProblemKind.CLIENT_AHEAD, (refusal.server or 0,), at=refusal.at)
 

@@ -4,9 +4,10 @@ A stalled election is named only while it lasts, from a voter's INFO log of rele
 like a stopped voter unless the recording has its vote, or both the old and the pending configuration.
 
 A stalled promotion needs the pending configuration, as a file or in a data directory, and either the previous one or a
-log in which the server joins as an observer. A probe or the leader's log must also show the loss of the follower, which
-the leader notices within ``syncLimit``. Once the voter has rejoined, the status is inconclusive until the observer has
-become a follower, or a data directory or probe shows that the promotion has committed.
+log in which the server joins as an observer. The leader's epoch must be known. A probe or the leader's log must also
+show the loss of the follower, which the leader notices within ``syncLimit``. Once the voter has rejoined, the status is
+inconclusive until the observer has become a follower, or a data directory or probe shows that the promotion has
+committed.
 """
 
 from __future__ import annotations
@@ -54,7 +55,9 @@ def add_reconfig_stall(
     learners = leader.learners.items()
     observers = {*incident.observers}
     observers |= {sid for sid, event in learners if isinstance(event, LearnerCame) and event.observer}
-    if find_pending_config(histories, members, disks):
+    if find_pending_config(histories, members, disks) and _serves_in_epoch_of(
+        config, incident, histories, disks
+    ):
         incident = _add_stalled_promotion(incident, leader, observers, config)
     if incident.stall:
         return incident
@@ -64,6 +67,21 @@ def add_reconfig_stall(
     waiting = sorted(observers & config.voters)
     unaccounted = (UnaccountedServer(sid, UnknownStateReason.STILL_OBSERVING) for sid in waiting)
     return replace(incident, unaccounted=(*incident.unaccounted, *unaccounted))
+
+
+def _serves_in_epoch_of(
+    config: Configuration,
+    incident: Incident,
+    histories: Mapping[int, ServerHistory],
+    disks: Mapping[int, DiskHistory],
+) -> bool:
+    """Return whether the leader is known to be the one that proposed ``config``. A later one may have discarded it."""
+    epochs: list[int | None] = []
+    for sid in histories.keys() & {incident.leader, *incident.followers}:
+        history, files = histories[sid], disks[sid].epoch_files if sid in disks else None
+        probed_zxid = history.probe.zxid if history.probe else None
+        epochs += (history.last_served.epoch, get_epoch(probed_zxid or 0), files.current if files else None)
+    return config.version.epoch in epochs
 
 
 def _find_possible_observers(

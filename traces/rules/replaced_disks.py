@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
 from zabcheck.traces.event import Loaded, LogFileOpened, SnapshotTaken
+from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
@@ -132,6 +133,10 @@ class ReplacedDisks(Rule):
 
         No protocol tolerates a wiped or older disk, so such a finding shows no fault of the servers.
         """
+        if finding.kind is FindingKind.ACKED_EPOCH_LOST and self._count_before(finding.events[-1]):
+            return (
+                True  # a leader's line stands for the server's ACK, which may have come from its earlier disk
+            )
         counts = {(event.server, self._count_before(event)) for event in finding.events}
         has_two_disks = len(counts) > len(dict(counts))
         return has_two_disks or len({bool(count) for _, count in counts}) > 1

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, assert_never
 
-from zabcheck.model.quorums import Majority
+from zabcheck.formats.zxids import pack_zxid
+from zabcheck.model.quorums import Hierarchical, Majority
 from zabcheck.traces.event import Notified
 from zabcheck.traces.results.details.doubts import (
     DifferentServerList,
@@ -20,6 +21,7 @@ from zabcheck.traces.results.details.doubts import (
     LogStartsLater,
     NoServerLog,
     PossibleRotationGap,
+    UnknownWeights,
     UnrecordedProcess,
 )
 from zabcheck.traces.results.details.evidence import ServerList, Span
@@ -81,14 +83,31 @@ class MissingEvidenceRule(Rule):
         segment = self._logs.find_segment(finding.events[-1])
         if finding.detail.needs.span is Span.UNFILTERED_LOGS and segment and self._logs.is_filtered:
             return self._logs.omissions[finding.events[-1].server or 0]
-        detail = finding.detail
-        if isinstance(detail, ActivationWithoutQuorum) and segment and is_from_text_log(finding.events[-1]):
-            # Voters that appear only later suggest a restart with a longer list, whose lines are lost.
-            voters = segment.voters_by_epoch.get(detail.epoch, frozenset())
-            is_majority = 2 * len(detail.supporters & voters) > max(len(voters), 2)
-            if is_majority and detail.leader in detail.supporters and voters != segment.voters:
-                return LinesMayBeLost(detail.leader)
-        return self._find_unrecorded_process(finding) or self.lost_lines.find_doubt(finding)
+        is_logged = is_from_text_log(finding.events[-1])
+        edit = self._find_edited_config(finding.detail, segment) if segment and is_logged else None
+        return edit or self._find_unrecorded_process(finding) or self.lost_lines.find_doubt(finding)
+
+    def _find_edited_config(self, detail: FindingDetail, segment: LogSegment) -> Doubt | None:
+        """Return a doubt if the server may have had quorums that no file of the recording has."""
+        counts_servers = detail.needs.server_list in (ServerList.VOTER_QUORUM, ServerList.ACK_QUORUM)
+        if counts_servers and isinstance(self.members.quorums, Hierarchical):
+            return UnknownWeights()
+        if not isinstance(detail, ActivationWithoutQuorum) or detail.leader not in detail.supporters:
+            return None
+        logged = segment.voters_by_epoch.get(detail.epoch, frozenset())
+        # A leader also connects to an observer, which may have been promoted since.
+        voters = logged - (self._logs.list_observers() - detail.supporters)
+        if 2 * len(detail.supporters & voters) <= max(len(voters), 2):
+            return None
+        if history := self.members.config_history:
+            # A list that was edited by hand has no version of its own.
+            used = segment.versions_by_epoch.get(detail.epoch), voters
+            recorded = [(pack_zxid(config.version), config.voters) for config in history.configurations]
+            return None if used in recorded else DifferentServerList(detail.leader or 0, voters)
+        if voters != logged:
+            return DifferentServerList(detail.leader or 0, voters)
+        # Voters that appear only later suggest a restart with a longer list, whose lines are lost.
+        return LinesMayBeLost(detail.leader) if voters != segment.voters else None
 
     def _find_unrecorded_process(self, finding: Finding) -> Doubt | None:
         """Return a doubt if a process without a log may have received a TRUNC, or led the epoch in question."""

@@ -68,6 +68,9 @@ class LogSegment:
     peer_candidates: set[int] = field(default_factory=set)
     own_candidates: set[int] = field(default_factory=set)
     voters_by_epoch: dict[int, frozenset[int]] = field(default_factory=dict)  # `voters` at each activation
+    # At each activation, the version of the configuration in the server's own latest vote.
+    versions_by_epoch: dict[int, int | None] = field(default_factory=dict)
+    config_version: int | None = None
     has_observed: bool = False
     has_led_alone: bool = False  # established an epoch without another supporter
     election_count: int = 0
@@ -114,6 +117,10 @@ class LogSegmentRule(Rule):
         segments = self.segments.get(event.server or 0, []) if is_log_track(event.track) else []
         index = bisect_right(segments, event.seq, key=lambda segment: segment.first_seq)
         return segments[index - 1] if index else None
+
+    def list_observers(self) -> frozenset[int]:
+        """Return the servers whose logs show them as observers at some time."""
+        return frozenset(sid for sid, own in self.segments.items() if any(each.has_observed for each in own))
 
     def _on_event(self, event: Base) -> None:
         """Begin a new segment if the event follows a start or a gap, then record the event in its segment."""
@@ -180,6 +187,8 @@ class LogSegmentRule(Rule):
             self._record_omission(event)
         segment = self.segments[event.server or 0][-1]
         segment.voters.add(event.sender)
+        if event.sender == event.server:
+            segment.config_version = event.version
         (segment.own_candidates if event.sender == event.server else segment.peer_candidates).add(
             event.leader
         )
@@ -197,6 +206,7 @@ class LogSegmentRule(Rule):
         """Record the supporters as voters, and detect a leader's log without the lines of its learner threads."""
         segment.voters.update(set(event.supporters) - set(self.members.recorded_observers))
         segment.voters_by_epoch[event.epoch] = frozenset(segment.voters)
+        segment.versions_by_epoch[event.epoch] = segment.config_version
         segment.has_led_alone |= event.supporters == (event.server,)
         if segment.synchronized_learners == set() and len(event.supporters) > 1:
             self._record_omission(event, ends_segment=False)  # the main thread's lines are complete

@@ -18,13 +18,14 @@ from zabcheck.model.zookeeper.state.log import Stored
 from zabcheck.model.zookeeper.state.messages import Diff, Snap, Trunc
 from zabcheck.traces.event import ElectionBegan, Notified, RoleTaken, SyncInputs, SyncReceived, SyncSent
 from zabcheck.traces.membership.members import UNSET, is_unset
-from zabcheck.traces.results.details.doubts import LogEndsEarlier
+from zabcheck.traces.results.details.doubts import LogEndsEarlier, SnapMayBeForced
 from zabcheck.traces.results.details.logs import (
     SyncChoice,
     UnknownLearnerZxid,
     UnmatchedSync,
     WrongSyncDecision,
 )
+from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.rules.base import MAX_CITED_EVENTS, Rule, Violation, declare_property
 from zabcheck.traces.rules.prefix_matching import Prefix, find_maximum_matching
 
@@ -97,7 +98,8 @@ class SynchronizationRule(Rule):
         self._possible_leaders: dict[int | None, set[int]] = defaultdict(set)
         # Each received synchronization, with the leaders that may have sent it.
         self._syncs_by_learner: dict[int, list[tuple[SyncReceived, set[int]]]] = defaultdict(list)
-        self._election_zxids: dict[int, set[int]] = defaultdict(set)
+        self._elections: dict[int, list[ElectionBegan]] = defaultdict(list)
+        self._forced_snap_learners: set[int | None] = set()
         self._logged_zxid_since_last_role: set[int | None] = set()
         # The last zxid of these servers at the time of their synchronization may be unknown.
         self._took_role_without_election: set[int | None] = set()
@@ -114,7 +116,7 @@ class SynchronizationRule(Rule):
 
     def _on_election_began(self, event: ElectionBegan) -> None:
         """Record the zxid that the server will report to its next leader."""
-        self._election_zxids[event.server or 0].add(int(event.zxid))
+        self._elections[event.server or 0].append(event)
         self._possible_leaders[event.server].clear()
         if not is_unset(event.zxid):
             self._logged_zxid_since_last_role.add(event.server)
@@ -140,10 +142,14 @@ class SynchronizationRule(Rule):
         decision = self._latest_decisions.get((event.server, event.learner))
         if decision is None:
             return
-        inputs = decision.inputs
+        inputs, is_allowed = decision.inputs, decision.allows(event)
+        is_full_snap = SyncChoice("snap", int(inputs.last_processed), UNSET).matches(event.mode, event.zxid)
+        may_be_forced = is_full_snap and not is_allowed and is_from_text_log(event)
+        if may_be_forced:
+            self._forced_snap_learners.add(event.learner)
         self.check(
             SYNC_DECISION,
-            decision.allows(event),
+            is_allowed,
             lambda: Violation(
                 WrongSyncDecision(
                     event.server,
@@ -157,6 +163,7 @@ class SynchronizationRule(Rule):
                     last_processed=inputs.last_processed,
                 ),
                 events=(inputs, event),
+                doubt=SnapMayBeForced() if may_be_forced else None,
             ),
         )
 
@@ -171,7 +178,7 @@ class SynchronizationRule(Rule):
                 self._check_syncs_match_decisions(learner, received)
         for learner, decisions in self._decisions_by_learner.items():
             if learner in self.members.voters and not self.context.gaps.find("log", learner):
-                election_zxids = frozenset(self._election_zxids[learner])
+                election_zxids = frozenset(int(each.zxid) for each in self._elections[learner])
                 for decision in decisions:
                     self._check_reported_zxid(learner, decision.inputs, election_zxids)
 
@@ -195,10 +202,11 @@ class SynchronizationRule(Rule):
         def build_violation(index: int, sync: SyncReceived, doubt: Doubt | None) -> Violation:
             spare = _select_nearest(unmatched, bisect_left(unmatched, index))
             choices = frozenset(choice for other in spare for choice in decisions[other].choices)
+            may_be_forced = sync.mode == "snap" and learner in self._forced_snap_learners
             return Violation(
                 UnmatchedSync(learner, sync.mode, sync.zxid, choices),
                 events=(*(decision.inputs for decision in _select_nearest(decisions, index)), sync),
-                doubt=doubt,
+                doubt=doubt or (SnapMayBeForced() if may_be_forced else None),
             )
 
         for index, ((sync, _), doubt) in enumerate(zip(received, doubts, strict=True)):
@@ -220,12 +228,20 @@ class SynchronizationRule(Rule):
                 return doubt
         return None
 
+    def _was_observer(self, learner: int, inputs: SyncInputs) -> bool:
+        """Return whether the learner's last election before a synchronization, or else its first, had no zxid."""
+        elections, time = self._elections[learner], self.context.gaps.convert_time(inputs, learner)
+        count = bisect_right(elections, time, key=lambda each: each.wall or 0)
+        return bool(elections) and is_unset(elections[max(count - 1, 0)].zxid)
+
     def _check_reported_zxid(self, learner: int, inputs: SyncInputs, election_zxids: frozenset[int]) -> None:
         """Check that the last zxid which a leader logged for a learner is one with which the learner voted."""
         reported = int(inputs.peer_last)
         is_known = reported in election_zxids
         if self.members.config_history and learner in self._took_role_without_election and not is_known:
             return  # a reconfiguration can assign a new role without an election
+        if not is_known and self._was_observer(learner, inputs):
+            return  # an observer's vote has no zxid, and a restart with another list can make it a voter
         if not election_zxids and not self.context.gaps.explain_outside_log(learner, inputs):
             return  # the learner's log omits its elections, so it has no zxid to compare
         self.check(
