@@ -51,7 +51,7 @@ def add_blind_spots(
     outcome = replace(
         outcome,
         overwritten_logs=_find_overwritten_logs(views, voters, changes),
-        silent_servers=() if has_info_log else tuple(sorted(inventory.with_log)),
+        silent_servers=() if has_info_log else tuple(sorted(inventory.with_log | inventory.with_silent_log)),
     )
     undecided = [each for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"]
     if outcome.safety == "unsafe" or outcome.has_possible_loss or not undecided:

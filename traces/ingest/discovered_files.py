@@ -74,6 +74,8 @@ class DiscoveredFiles:
     is_synthetic: bool = False
     # `ANONYMOUS_ID`, if a server's files name no id.
     anonymous_server: int | None = None
+    # The servers of the `silent_logs`.
+    silent_servers: set[int] = field(default_factory=set)
     # The ids implied by the folders of configuration files and of unrecognized or empty files.
     named_servers: set[int] = field(default_factory=set)
     # By server id, the folder of its ``myid``, which lies in the ``dataDir``.

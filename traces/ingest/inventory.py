@@ -50,6 +50,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         supplied=frozenset({*files.logs, *files.disks, *by_server, *files.server_folders})
         | (frozenset(files.named_servers) & frozenset(recording.members.sids)),
         with_log=frozenset(files.logs),
+        with_silent_log=frozenset(files.silent_servers),
         anonymous=files.anonymous_server,
         is_anonymous_standalone=_has_standalone_thread(chain.from_iterable(anonymous_logs.values())),
         reports=by_server,
