@@ -391,6 +391,8 @@ def _is_election_end_missing(history: ServerHistory, histories: Mapping[int, Ser
     )
     if history.current.state is not State.ELECTING or has_failed or vote is None or vote.wall is None:
         return False
+    if history.has_clock_setback:
+        return False  # an earlier contact would seem to be a later one
 
     def find_contact_time(peer: ServerHistory) -> float | None:
         if peer.current.leader == history.server:

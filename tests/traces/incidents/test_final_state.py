@@ -224,6 +224,9 @@ def form_two_ensembles(*, is_concurrent: bool) -> Logs:
     elect(logs, 2, 1, 1)
     elect(logs, 5, 2, 4)
     if is_concurrent:
+        logs[2].second = 60
+        logs[2].vote(5, 5, epoch=1)  # aligns the clocks
+        logs[2].lines[-1] = logs[2].lines[-1].replace("my state:LOOKING", "my state:LEADING")
         logs[2].second = 90
         logs[2].say("PurgeTxnLog", "Purge task completed.")
     return logs
@@ -376,11 +379,24 @@ def test_two_histories_with_an_unknown_survivor_are_inconclusive(tmp_path: Path)
     )
 
 
-@pytest.mark.parametrize(("second", "is_lost"), [(0, True), (6000, False)])
-def test_higher_epoch_in_a_later_log_is_no_loss(*, second: int, is_lost: bool, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("second", "is_suspect"), [(0, True), (6000, False)])
+def test_higher_epoch_on_an_unrelated_clock_is_no_loss(
+    *, second: int, is_suspect: bool, tmp_path: Path
+) -> None:
     logs = start_empty_quorum() | {1: ServerLog(1, second=second)}
     logs[1].start(0x300000018)
-    assert validate(save(logs, tmp_path / "logs")).has_lost == is_lost
+    outcome = validate(save(logs, tmp_path / "logs"))
+    assert not outcome.has_lost
+    assert ((ProblemKind.UNMATCHED_WRITES, (1,)) in list_problems(outcome)) == is_suspect
+
+
+def test_leader_that_had_the_higher_epoch_on_its_earlier_disk_needs_no_clock(tmp_path: Path) -> None:
+    logs = start_empty_quorum() | {1: ServerLog(1)}
+    logs[1].start(0x300000018)
+    earlier = ServerLog(3)
+    earlier.start(0x300000018)
+    logs[3].lines[:0] = earlier.lines
+    assert validate(save(logs, tmp_path / "logs")).incident.loss.still_on == (1,)
 
 
 @pytest.mark.parametrize(("learner", "is_lost"), [(1, True), (2, False)])

@@ -153,7 +153,6 @@ CASES = {
     "promotion, leader": ("stalled-promotion", ("s[124]/**/*",), "promotion", "start_peer", 1),
     "promotion, rotated": (P, (ROTATED,), "promotion", "start_peer", 1),
     "promotion, mntr": (P, (LOGS, probe_without_zxids), "promotion", "start_peer", 1),
-    "promotion, no epoch": (P, (LOGS, DISKS, probe_without_zxids), "promotion", "start_peer", 1),
     "promotion, only its record": (P, ("s[14]/**/*", CONFIGS), "promotion", "start_peer", 1),
     "promotion, its record and mntr": (
         P,
@@ -217,6 +216,7 @@ def test_unnamed_learner_leaves_a_promotion_undecided(tmp_path, capsys):
         pytest.param(M, (), id="missed ACK"),
         pytest.param(M, (CONFIGS,), id="missed ACK, no configs"),
         pytest.param(M, ("s[124]/**/*",), id="missed ACK, only the leader"),
+        pytest.param(P, (LOGS, DISKS, probe_without_zxids), id="no epoch"),
         pytest.param(P, (NO_FAILURE,), id="paused voter"),
         pytest.param(P, (ROTATED, "s4/zookeeper.log"), id="no log of its role"),
         pytest.param(M, (stop(4), UNLOGGED_LEARNERS), id="stopped observer"),

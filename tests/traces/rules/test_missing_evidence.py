@@ -223,9 +223,14 @@ def test_gap_is_inconclusive_if_the_copy_lacks_a_file(
 
 @pytest.mark.parametrize(
     ("snapshot", "is_between_files", "doubt"),
-    [(ONE + 3, True, MissingTransactionLog(1, ONE + 2)), (ONE + 3, False, None), (ONE + 1, True, None)],
+    [
+        (ONE + 3, True, MissingTransactionLog(1, ONE + 2)),
+        (ONE + 3, False, None),
+        (ONE + 1, True, MissingTransactionLog(1, ONE + 2)),
+        (ONE + 1, False, None),
+    ],
 )
-def test_gap_between_files_before_the_snapshot_is_inconclusive(snapshot, is_between_files, doubt) -> None:
+def test_gap_between_files_is_inconclusive(snapshot, is_between_files, doubt) -> None:
     story = Story()
     add_disk(story, 1, [], 1)
     for zxid in (0, snapshot):
