@@ -103,7 +103,7 @@ def _list_signs_of_loss(
     if loss:
         return  # it explains why a client has seen more than the leader has
     disk_zxids = {sid: disk.last_zxid for sid, disk in disks.items()}
-    if incident.leader in histories and not incident.split_brain:
+    if incident.leader is not None and incident.leader in histories and not incident.split_brain:
         group = LeaderGroup(histories[incident.leader], frozenset((incident.leader, *incident.followers)))
         if suspected := find_only_copy(histories, group, disk_zxids, trusts_clocks=True):
             yield Problem(ProblemKind.UNMATCHED_WRITES, suspected.still_on)
