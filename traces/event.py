@@ -144,8 +144,8 @@ class Recording(Base, tag="recording"):
     """The safety property that the exported steps violate, if they are a counterexample."""
     log_ends: dict[int, float] = {}
     """The time of the last line in each server's log. That line may have no event, but shows that the server ran."""
-    has_info_log: bool = False
-    """Whether some server's log has a line at INFO level or below. That line may have no event either."""
+    info_logs: tuple[int, ...] = ()
+    """The servers whose logs have a line at INFO level or below. That line may have no event either."""
     tree_faults: tuple[TreeFault, ...] = ()
     """The findings about data trees, which no event shows: each is a server id and the kind of fault."""
     refuted_mismatches: tuple[int, ...] = ()

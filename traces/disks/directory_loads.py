@@ -15,7 +15,7 @@ from zabcheck.traces.disks.equal_records import replays_reused_zxid
 from zabcheck.traces.disks.loader import Replay, get_loader, list_possible_orphans, may_load_wrongly
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.real_loads import LOAD_SETTINGS, LoadRequest, compare_load
-from zabcheck.traces.disks.record_types import list_unapplied_paths
+from zabcheck.traces.disks.record_types import list_unapplied_changes
 from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.disks.replica_rebuild import starts_at_empty_tree
 from zabcheck.traces.disks.tree_diff import list_different_paths
@@ -118,8 +118,25 @@ class DirectoryLoads:
             for logs in self._peer_logs if may_catch_up else ():
                 yield from select_segments(logs, own[-1].last if own else zxid)
 
-        paths = {*list_unapplied_paths(list_segments, release)}
-        return LoadFaults(unapplied=tuple(sorted(paths))).map_paths(self._redact)
+        changes = {*list_unapplied_changes(list_segments, release)}
+        if changes and self._has_captured(zxid, {each for each, _ in changes}):
+            return LoadFaults()
+        return LoadFaults(unapplied=tuple(sorted({path for _, path in changes}))).map_paths(self._redact)
+
+    def _has_captured(self, zxid: int, omitted: Collection[int]) -> bool:
+        """Return whether a fuzzy snapshot already has these later transactions, so that a replay may omit them."""
+        if zxid not in dict(self._snapshots):
+            return False
+        snapshot, segments = self._find(zxid), select_segments(self._logs, zxid)
+        end = self._scan(snapshot).trailer.digest_zxid
+        if not (segments and max(omitted) <= min(end or segments[-1].last, segments[-1].last)):
+            return False
+        with suppress(UnreadableError):
+            ideal, actual = build_trees(
+                TreeInput(snapshot, segments), TreeInput(snapshot, list(_omit(segments, omitted)))
+            )
+            return not any(list_different_paths(ideal.tree.packed, actual.tree.packed))
+        return False
 
     def find_stored_faults(self, zxids: Sequence[int], is_complete_from: Callable[[int], bool]) -> LoadFaults:
         """Return the damage that an earlier replay has left in the last of these snapshots, for any loader.
@@ -184,7 +201,8 @@ class DirectoryLoads:
 
     def find_stored_omissions(self, older: int, newest: int, release: str) -> LoadFaults:
         """Return the changes after one snapshot that a release omits, if a later snapshot lacks them too."""
-        if omitted := {*list_unapplied_paths(partial(select_segments, self._logs, older, newest), release)}:
+        changes = list_unapplied_changes(partial(select_segments, self._logs, older, newest), release)
+        if omitted := {path for _, path in changes}:
             omitted &= self.compare_snapshots(older, newest) or set()
         return LoadFaults(unapplied=tuple(sorted(omitted))).map_paths(self._redact)
 
@@ -240,6 +258,19 @@ def _skip_repeats(segments: Iterable[LogSegment]) -> Iterator[LogSegment]:
         if each.last > highest:
             yield each._replace(first=max(each.first, highest + 1))
             highest = each.last
+
+
+def _omit(segments: Iterable[LogSegment], zxids: Collection[int]) -> Iterator[LogSegment]:
+    """Yield the parts of the segments between these transactions."""
+    for each in segments:
+        bounds = (
+            each.first - 1,
+            *sorted(zxid for zxid in zxids if each.first <= zxid <= each.last),
+            each.last + 1,
+        )
+        yield from (
+            each._replace(first=low + 1, last=high - 1) for low, high in pairwise(bounds) if high - low > 1
+        )
 
 
 def _find_end(runs: Iterable[LogRun], zxid: int) -> int:

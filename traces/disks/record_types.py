@@ -33,8 +33,10 @@ RELEASES_BY_TYPE = {
 }
 
 
-def list_unapplied_paths(select: Callable[[], Iterable[LogSegment]], release: str) -> Iterator[str]:
-    """Yield the znodes whose changes the release omits. ``select`` is not called if the release knows all types."""
+def list_unapplied_changes(
+    select: Callable[[], Iterable[LogSegment]], release: str
+) -> Iterator[tuple[int, str]]:
+    """Yield the zxid and path of each change that the release omits. ``select`` is not called if it knows all types."""
     alone, in_multi = (
         {
             code
@@ -54,6 +56,5 @@ def list_unapplied_paths(select: Callable[[], Iterable[LogSegment]], release: st
                 0 if outer in alone else next((i for i, code in enumerate(inner) if code in in_multi), None)
             )
             if first is not None:
-                yield from list_changed_paths(
-                    decode_txn(payload, "a transaction").effective_operations[first:]
-                )
+                omitted = decode_txn(payload, "a transaction").effective_operations[first:]
+                yield from ((zxid, path) for path in list_changed_paths(omitted))

@@ -52,9 +52,14 @@ def find_links(
     the oldest snapshot yield no links, because such a snapshot may have been purged. ``aliases`` maps the
     zxid of a snapshot that is named after the start of an epoch to the last transaction in it.
     """
-    highest = 0
+    highest, runs, logged = 0, list(runs), ZxidSet()
     for run in runs:
-        if run.first > highest + 1 and (count := bisect_left(snapshot_zxids, run.first)):
+        logged.add_range(run.first, run.last + 1)
+    for run in runs:
+        # A start also replays the records that come later in the log than they should.
+        skipped = range(max(highest, make_zxid(get_epoch(run.first))) + 1, run.first)
+        is_reordered = bool(skipped) and all(zxid in logged for zxid in skipped)
+        if run.first > highest + 1 and not is_reordered and (count := bisect_left(snapshot_zxids, run.first)):
             before = max(highest, snapshot_zxids[count - 1])
             is_certain = before == highest and run.index > 0
             if (before := aliases.get(before, before)) + 1 != run.first:

@@ -4,8 +4,9 @@ Restoring all servers from one backup leaves the same data files as restarting t
 stop tell the two apart, and by default each start overwrites the log. Without any INFO log, the same is true of every
 leader change, because a lost commit looks like a discarded proposal.
 
-Such a recording does not pass, unless the commits of an earlier archive have survived. Overwritten logs at any other
-leader change, as after a rolling restart, only limit the time that a pass covers.
+Such a recording does not pass, unless the commits of an earlier archive have survived. Neither does one whose INFO logs
+all begin at a start after the last change, since all servers may have restarted. Other overwritten logs, as after a
+rolling restart, only limit the time that a pass covers.
 """
 
 from __future__ import annotations
@@ -46,20 +47,27 @@ def add_blind_spots(
     """
     if (changes := outcome.leader_changes) is None:
         return outcome
-    histories = (history for view in views for history in view.values())
-    has_info_log = any(history.logs_info for history in histories) or inventory.has_info_log()
+    with_info = {sid for view in views for sid, history in view.items() if history.logs_info}
+    with_info.update(filter(inventory.has_info_log, {*inventory.with_log, *voters} - with_info))
     outcome = replace(
         outcome,
         overwritten_logs=_find_overwritten_logs(views, voters, changes),
-        silent_servers=() if has_info_log else tuple(sorted(inventory.with_log | inventory.with_silent_log)),
+        silent_servers=() if with_info else tuple(sorted(inventory.with_log | inventory.with_silent_log)),
     )
     undecided = [each for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"]
     if outcome.safety == "unsafe" or outcome.has_possible_loss or not undecided:
         return outcome
-    if not has_info_log:
+    stops = {
+        sid for each in undecided if each.is_full_restart for sid in each.unlogged_stops if sid in voters
+    }
+    # Some server runs through the last change of a rolling restart or a failover, and its log shows that.
+    late = _find_overwritten_logs(views, voters, changes[-1:]) if changes[-1] in undecided else None
+    if not with_info:
         problem = Problem(ProblemKind.NO_INFO_LOG, outcome.silent_servers)
-    elif logs := _find_overwritten_logs(views, voters, (each for each in undecided if each.is_full_restart)):
-        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, logs.servers)
+    elif stops:
+        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, tuple(sorted(stops)))
+    elif late and with_info.intersection(voters).issubset(late.servers):
+        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, late.servers)
     else:
         return outcome
     if (archive := outcome.earlier_archive) and archive.verdict == "survived":
@@ -92,10 +100,10 @@ def _find_overwritten_logs(
 
 
 def _is_overwritten(history: ServerHistory) -> bool:
-    """Return whether a text log begins with a start from a non-empty disk, and no file continues across a start."""
+    """Return whether a text log begins with a start that it does not show to be empty, and no file continues across a start."""
     before, *periods = history.periods
     start = periods[0].start if periods and before.last is None else None
-    if not (isinstance(start, Started) and is_from_text_log(start) and history.disk.first_loaded_zxid):
+    if not (isinstance(start, Started) and is_from_text_log(start) and history.disk.first_loaded_zxid != 0):
         return False
     # Consecutive starts share a period.
     events = [event for period in periods for event in (period.start, period.last) if event]

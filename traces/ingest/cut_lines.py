@@ -26,6 +26,7 @@ from zabcheck.traces.readers.logs.json_layout import (
     is_invalid_json_line,
 )
 from zabcheck.traces.readers.logs.lines import ANSI_ESCAPE_PATTERN, MAX_LINE_BYTES
+from zabcheck.traces.readers.logs.silent_output import HEADER_PATTERN
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
@@ -78,8 +79,12 @@ def _find_invalid_lines(log: ServerLog) -> tuple[list[int], int]:
         for chunk in filter(None, read_chunks(stream)):
             report_reading()
             if not _has_only_plain_objects(chunk):
-                lines = enumerate(io.BytesIO(ANSI_ESCAPE_PATTERN.sub(b"", chunk)), line_count + 1)
-                numbers += (number for number, line in lines if _is_invalid(line[:MAX_LINE_BYTES]))
+                lines = [line[:MAX_LINE_BYTES] for line in io.BytesIO(ANSI_ESCAPE_PATTERN.sub(b"", chunk))]
+                numbers += (
+                    line_count + index + 1
+                    for index, line in enumerate(lines)
+                    if _is_invalid(line) or _is_fragment(lines, index)
+                )
             line_count += count_lines(chunk) + (not chunk.endswith(b"\n"))
     return numbers, line_count
 
@@ -91,6 +96,17 @@ def _is_invalid(line: bytes) -> bool:
     text = line.strip()
     is_end = text.endswith(b"}") and text.count(b"}") > text.count(b"{")
     return not is_complete_json_line(line) and (is_end or text.startswith(b"{"))
+
+
+def _is_fragment(lines: Sequence[bytes], index: int) -> bool:
+    """Return whether a line among objects has a part of a record, but neither the start nor the end of an object."""
+    neighbors = (*lines[max(index - 1, 0) : index], *lines[index + 1 : index + 2])
+    has_record = HEADER_PATTERN.search(lines[index]) or b'":' in lines[index]
+    return (
+        bool(has_record)
+        and not is_complete_json_line(lines[index])
+        and all(map(is_complete_json_line, neighbors))
+    )
 
 
 def _has_only_plain_objects(chunk: bytes) -> bool:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.logs.files import ServerLog
+    from zabcheck.traces.readers.logs.lines import LogLine
     from zabcheck.traces.results.server_reports import ServerReport
 
 # The name of PrepRequestProcessor's thread. On a leader, the port is -1.
@@ -60,7 +61,7 @@ def build_inventory(recording: OpenRecording) -> ServerInventory:
         duplicate_ids=frozenset(files.duplicate_ids),
         ports={sid: (address.election_port, address.quorum_port) for sid, address in endpoints.items()},
         read_last_line_time=read_last_line_time,
-        has_info_log=lambda: _has_info_log(recording),
+        has_info_log=lambda sid: _has_info_log(recording, sid),
         may_lack_files=recording.may_lack_files,
         is_one_ensemble=recording.is_one_ensemble,
         removed=recording.removed_servers,
@@ -128,19 +129,19 @@ def _has_empty_folder(recording: OpenRecording, sid: int, configured: PurePosixP
     return any(unpack_path(folder).name in names for folder in empty)
 
 
-def _has_info_log(recording: OpenRecording) -> bool:
-    logs = (log for groups in recording.files.logs.values() for group in groups.values() for log in group)
-    return any(header.has_info_log for header in recording.stored_headers) or any(map(_has_info_line, logs))
-
-
-def _has_info_line(log: ServerLog) -> bool:
-    # A container's entry point prints a level too, but neither a thread nor a class.
+def _has_info_log(recording: OpenRecording, sid: int) -> bool:
+    if any(sid in header.info_logs for header in recording.stored_headers):
+        return True
+    logs = chain.from_iterable(recording.files.logs.get(sid, {}).values())
     with suppress(UnreadableError, StopSearch):
-        return any(
-            line.level in ("INFO", "DEBUG", "TRACE") and (line.thread or line.class_name)
-            for line in log.read_outline()
-        )
+        return any(_is_servers_info_line(line) for log in logs for line in log.read_outline())
     return False
+
+
+def _is_servers_info_line(line: LogLine) -> bool:
+    """A container's entry point prints neither a thread nor a class. Tools such as zkCli.sh log from ``main``."""
+    is_from_server = bool(line.thread or line.class_name) and not line.thread.startswith("main")
+    return is_from_server and line.level in ("INFO", "DEBUG", "TRACE")
 
 
 def _has_standalone_thread(logs: Iterable[ServerLog]) -> bool:

@@ -169,7 +169,7 @@ class OpenRecording:
             upgrades_sessions=self.members.upgrades_sessions,
             logs=self.log_counts,
             log_ends=ends,
-            has_info_log=inventory.has_info_log(),
+            info_logs=tuple(filter(inventory.has_info_log, sorted(self.members.sids))),
             last_probes=tuple(map(encode_probe, reports)),
             served_probes=tuple(
                 encode_probe(report, self.redact_file_path(name)) for name, report in self.list_served_zxids()

@@ -79,6 +79,8 @@ class LeaderChange:
     """whether the epoch starts without a transaction that some server's vote or transaction log shows"""
     verdicts: Mapping[str, ChangeVerdict]
     """by guarantee"""
+    unlogged_stops: frozenset[int] = frozenset()
+    """the servers whose logs begin anew at a start before the change"""
 
 
 @dataclass(frozen=True)

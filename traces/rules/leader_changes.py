@@ -37,9 +37,10 @@ from zabcheck.traces.rules.witnesses import Witnesses
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from zabcheck.traces.event import Base, Notified, Record
+    from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory
@@ -91,7 +92,7 @@ class LeaderChanges(Rule):
         unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})
         return sorted((*order.epochs, *unlogged), key=lambda epoch: (epoch.numbering, epoch.number))
 
-    def find_creation_time(self) -> str | None:
+    def find_creation_time(self, histories: Mapping[int, ServerHistory]) -> str | None:
         """Return the time at which the history began, if that was on empty disks. A wipe looks the same."""
         activations = (each.activation for _, each in self._order.list_initial_histories() if not each.zxid)
         disks = self._disk_rule.get_final_histories().values()
@@ -100,8 +101,10 @@ class LeaderChanges(Rule):
         )
         if (event := next(chain(activations, records), None)) is None:
             return None
+        if is_log_track(event.track):
+            return format_log_time(histories[event.server or 0].to_reference_time(event.wall))
         time = format_log_time(event.wall)
-        return f"{time} UTC" if time and not is_log_track(event.track) else time
+        return time and f"{time} UTC"
 
     def list_changes(
         self, findings: Sequence[Finding], lossy_activations: Sequence[Base] = ()
@@ -136,6 +139,7 @@ class LeaderChanges(Rule):
                 is_full_restart=self._is_full_restart(previous, epoch),
                 omits_proposal=omits_proposal,
                 verdicts=verdicts,
+                unlogged_stops=frozenset(self.witnesses.list_unlogged_stops(epoch.number)),
             )
 
     def _list_omitting(self) -> Iterator[InitialHistory]:

@@ -176,6 +176,8 @@ class Witnesses(Rule):
         is_own = event.sender == event.server == event.leader and event.state == "looking"
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
             last.epoch = int(event.epoch)
+        # A process begins with round 1, so a log that lacks the start still shows it.
+        last.has_restart |= is_own and event.round == 1 and last.epoch == 0
         if is_own and event.epoch == 0 and event.zxid == 0:
             last.empty_start = last.empty_start or event
 
@@ -279,6 +281,15 @@ class Witnesses(Rule):
     def list_covered(self, epoch: int) -> set[int]:
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
         return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
+
+    def list_unlogged_stops(self, epoch: int) -> set[int]:
+        """Return the servers that restarted with data before an epoch, and whose logs may lack the preceding stop."""
+        passages = self._passages[epoch]
+        return {
+            sid
+            for sid, before, _ in passages
+            if before.has_restart and before.has_gap and not before.empty_start
+        }
 
     def has_elector_without_past(self, epoch: int) -> bool:
         """Return whether a server has started into the election of an epoch, and its log lacks the time before."""

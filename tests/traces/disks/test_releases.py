@@ -101,6 +101,18 @@ def test_the_rest_of_the_multi_is_omitted_unless_a_snapshot_has_it(has_snapshot,
     assert zabcheck.validate(tmp_path, "3.8.1").recoveries[0].faults.unapplied == paths
 
 
+@pytest.mark.parametrize(("has_multi", "paths"), [(True, ()), (False, ("/b", "/c"))])
+def test_a_fuzzy_snapshot_may_have_the_whole_multi(has_multi, paths, tmp_path):
+    leader = Leader()
+    first = leader.commit(leader.create("/x"))
+    last = leader.commit(
+        encode_multi([leader.create("/a"), leader.create("/b", kind="create2"), leader.create("/c")])
+    )
+    leader.write_snapshot(tmp_path, first, leader.trees[last if has_multi else first], last)
+    leader.write_log(tmp_path, [first, last])
+    assert zabcheck.validate(tmp_path, "3.8.1").recoveries[0].faults.unapplied == paths
+
+
 @pytest.mark.parametrize("is_lost", [True, False])
 def test_an_older_snapshot_shows_what_a_rollback_has_lost_on_every_server(is_lost, tmp_path):
     leader = Leader(has_digests=False)

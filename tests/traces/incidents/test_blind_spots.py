@@ -76,6 +76,39 @@ def test_a_restore_that_the_logs_hide_is_inconclusive(shorten, kind, cause, rest
     assert any(line.startswith(cause) for line in document["answer"])
 
 
+def keep_only_the_late_joiner(log):
+    log.write_text(keep_last_start(log.read_text())) if log.parent.name == "s3" else log.unlink()
+
+
+def keep_a_stale_file(log):
+    text = log.read_text()
+    log.with_suffix(".log.1").write_text(text[: text.index("\n", text.index("broadcast")) + 1])
+    log.write_text(keep_last_start(text))
+
+
+def drop_the_first_lines(log):
+    log.write_text("".join(keep_last_start(log.read_text()).splitlines(keepends=True)[20:]))
+
+
+def keep_only_a_tool(log):
+    log.write_text(SILENT_OUTPUT)
+    line = (
+        "2026-12-30 01:25:39,000 [myid:] - INFO  [main:o.a.z.s.PurgeTxnLog@166] - Removing file: snapshot.0\n"
+    )
+    log.with_name("zkCleanup.log").write_text(line)
+
+
+@pytest.mark.parametrize(
+    "change", [keep_only_the_late_joiner, keep_a_stale_file, drop_the_first_lines, keep_only_a_tool]
+)
+def test_parts_of_logs_do_not_hide_a_restore(change, restored):
+    for log in list(restored.glob("s?/zookeeper.log")):
+        change(log)
+    outcome = validate(restored)
+    assert (outcome.status, outcome.safety) == (Status.INCONCLUSIVE, "undecided")
+    assert outcome.blind_spot
+
+
 @pytest.mark.parametrize("sids", [(1, 2, 3), (2,)])
 def test_any_overwritten_log_leaves_a_restart_of_all_servers_open(sids, tmp_path):
     outcome = restart_all(*sids).validate(tmp_path, DISKS)

@@ -272,7 +272,7 @@ PROTOCOL_NUMBERS = frozenset(
     """seq server wall schema voters observers groups weights logs last code milliseconds count zxid digest sender
     leader epoch round version to peer learner max_committed min_committed last_processed peer_last supporters body
     log_ends event_count skipped snapshot digest_zxid type cxid accepted current pending start end seen mzxid czxid
-    token position model_version occurrences bare_body tree_faults refuted_mismatches""".split()  # noqa: SIM905
+    token position model_version occurrences bare_body tree_faults refuted_mismatches info_logs""".split()  # noqa: SIM905
 )
 
 
