@@ -100,7 +100,7 @@ def _find_overwritten_logs(
 
 
 def _is_overwritten(history: ServerHistory) -> bool:
-    """Return whether a text log begins with a start that it does not show to be empty, and no file continues across a start."""
+    """Return whether a text log begins with a start that may have had data, and no file continues across a start."""
     before, *periods = history.periods
     start = periods[0].start if periods and before.last is None else None
     if not (isinstance(start, Started) and is_from_text_log(start) and history.disk.first_loaded_zxid != 0):

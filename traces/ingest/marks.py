@@ -124,7 +124,8 @@ QUOTING_NAME_PATTERN = re.compile(
 )
 # So do zabcheck's own results, in JSON or as text.
 OWN_RESULT_PATTERN = re.compile(
-    rb'\s*\{(?s:(?=.*?"headline":)(?=.*?"(?:status|verdict)":)|(?=.*?"verdict":)(?=.*?"zabcheck_version":))|(?:conforms|violates|inconclusive): '
+    rb'\s*\{(?s:(?=.*?"headline":)(?=.*?"(?:status|verdict)":)|'
+    rb'(?=.*?"verdict":)(?=.*?"zabcheck_version":))|(?:conforms|violates|inconclusive): '
 )
 
 
