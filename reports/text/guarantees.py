@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
+from zabcheck.reports.text.servers import name_servers
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, GUARANTEES, SECOND_GUARANTEE, UncheckedReason
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 
@@ -121,13 +122,14 @@ def list_change_rows(outcome: Outcome) -> Iterator[tuple[str, ...]]:
 def describe_log_limit(outcome: Outcome) -> str:
     """Say why the logs cannot show a loss, or return an empty string if they can."""
     if sids := outcome.silent_servers:
-        return f"INFO logging is off on {format_servers(sids)}, so a loss at a leader change cannot be seen"
+        servers = name_servers(sids, outcome.incident)
+        return f"INFO logging is off on {servers}, so a loss at a leader change cannot be seen"
     if logs := outcome.overwritten_logs:
         subject = "the logs of {} begin" if logs.servers[1:] else "the log of {} begins"
         loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
         return f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there"
     if outcome.blind_spot and (sids := outcome.blind_spot.servers):
-        return f"all servers restarted, and the logs lack the preceding stop of {format_servers(sids)}"
+        return f"all servers restarted, and the logs lack the earlier writes of {format_servers(sids)}"
     if outcome.blind_spot:
         return "the recording has no server log, and without one a lost write looks like a discarded proposal"
     return ""

@@ -20,7 +20,8 @@ from zabcheck.traces.results.status import ProblemKind
 
 pytestmark = pytest.mark.slow
 
-ARCHIVE = Path(__file__).parents[1] / "data/false-alarms.tar.xz"
+ARCHIVE = Path(__file__).parents[1] / "data/recordings/false-alarms.tar.xz"
+FOLDER = "false-alarms"
 LOGS, DISKS, PROBES, CONFIGS = "s*/zookeeper.log", "s*/data/version-2/*", "s*/srvr.txt", "s*/zoo.cfg*"
 
 
@@ -28,10 +29,10 @@ LOGS, DISKS, PROBES, CONFIGS = "s*/zookeeper.log", "s*/data/version-2/*", "s*/sr
 def unpack(tmp_path):
     def unpack(name, *omitted):
         with tarfile.open(ARCHIVE) as archive:
-            files = [each for each in archive if each.isfile() and each.name.startswith(f"{name}/")]
+            files = [each for each in archive if each.isfile() and each.name.startswith(f"{FOLDER}/{name}/")]
             kept = [each for each in files if not any(map(Path(each.name).match, omitted))]
             archive.extractall(tmp_path, kept)
-        return tmp_path / name
+        return tmp_path / FOLDER / name
 
     return unpack
 

@@ -267,18 +267,17 @@ def add_advice(
     is_hold = advice is not None and advice.kind in HOLDS and advice.kind is not AdviceKind.CHOOSE_DATA
     holds_back_servers = is_hold and not known.is_serving
     # An outage is safe, unless the search for a plan has found signs of harm that no rule reports.
-    seems_safe = outcome.safety == "safe" or outcome.shows_no_fault
-    is_safety_open = seems_safe and known.plan is not None and known.plan.suspects_harm
-    if (holds_back_servers and outcome.shows_no_fault) or is_safety_open:
+    is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
+    if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
-    elif outcome.shows_no_fault and plan and plan.restart.is_harmful:
+    elif outcome.status is Status.HEALTHY and plan and plan.restart.is_harmful:
         outcome = outcome.add_problems(Problem(ProblemKind.START_HARMFUL))
-    if known.plan and known.plan.doubts and not outcome.shows_no_fault:
+    if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = known.plan
     is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome, known))
     return replace(
         outcome,
-        advice=advice or _look_for_earlier_evidence(outcome),
+        advice=advice,
         plan=plan,
         is_plan_deferred=is_deferred,
         incident=incident,
@@ -305,12 +304,12 @@ def recommend_next_step(incident: Incident) -> Advice | None:
     return None
 
 
-def _look_for_earlier_evidence(outcome: Outcome) -> Advice | None:
-    """Return the step for a recording that could not show a loss. Logs that were not supplied may still exist."""
-    if (problem := outcome.blind_spot) is None:
-        return None
+def add_blind_spot_advice(outcome: Outcome, problem: Problem) -> Outcome:
+    """Return the outcome with the problem and, if no other step is needed, with the search for earlier evidence."""
+    # Logs that were not supplied may still exist.
     missing = {sid for each in outcome.unchecked_guarantees for sid in each.missing.server_logs}
-    return Advice(AdviceKind.COMPARE_WITH_EARLIER, peers=() if problem.servers else tuple(sorted(missing)))
+    advice = Advice(AdviceKind.COMPARE_WITH_EARLIER, peers=() if problem.servers else tuple(sorted(missing)))
+    return replace(outcome.add_problems(problem), advice=outcome.advice or advice)
 
 
 def _preserve_memory(outcome: Outcome) -> Advice | None:

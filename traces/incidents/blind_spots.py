@@ -57,9 +57,10 @@ def add_blind_spots(
     undecided = [each for each in changes if each.verdicts[FIRST_GUARANTEE].verdict == "undecided"]
     if outcome.safety == "unsafe" or outcome.has_possible_loss or not undecided:
         return outcome
-    stops = {
-        sid for each in undecided if each.is_full_restart for sid in each.unlogged_stops if sid in voters
-    }
+    restarts = [each for each in undecided if each.is_full_restart]
+    stops = {sid for each in restarts for sid in each.unlogged_stops if sid in voters}
+    if overwritten := _find_overwritten_logs(views, voters, restarts):
+        stops.update(overwritten.servers)
     # Some server runs through the last change of a rolling restart or a failover, and its log shows that.
     late = _find_overwritten_logs(views, voters, changes[-1:]) if changes[-1] in undecided else None
     if not with_info:

@@ -80,7 +80,7 @@ class LeaderChange:
     verdicts: Mapping[str, ChangeVerdict]
     """by guarantee"""
     unlogged_stops: frozenset[int] = frozenset()
-    """the servers whose logs begin anew at a start before the change"""
+    """the servers that restarted before the change, and whose logs lack their earlier writes"""
 
 
 @dataclass(frozen=True)

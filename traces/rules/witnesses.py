@@ -76,6 +76,7 @@ class Service:
     vote: int | None = None  # the zxid with which the same process then voted
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
+    has_writes: bool = False  # whether the log shows that the server opened a transaction log
     has_standalone_writes: bool = False  # by a later process
     joined: Counter[int] = field(
         default_factory=Counter
@@ -141,7 +142,9 @@ class Witnesses(Rule):
             last.joined[event.learner] += 1
 
     def _on_log_file_opened(self, event: LogFileOpened) -> None:
-        self._get_last(event).has_standalone_writes |= self.context.histories.get(event.server).is_standalone
+        last = self._get_last(event)
+        last.has_writes |= not last.has_restart
+        last.has_standalone_writes |= self.context.histories.get(event.server).is_standalone
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
         if event.phase == "broadcast" and not (last := self._get_last(event)).has_ended:
@@ -283,12 +286,14 @@ class Witnesses(Rule):
         return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
 
     def list_unlogged_stops(self, epoch: int) -> set[int]:
-        """Return the servers that restarted with data before an epoch, and whose logs may lack the preceding stop."""
-        passages = self._passages[epoch]
+        """Return the servers that restarted with data before an epoch, and whose logs lack the writes before that.
+
+        The file before the start is missing, or it ends so early that it may be a stale one.
+        """
         return {
             sid
-            for sid, before, _ in passages
-            if before.has_restart and before.has_gap and not before.empty_start
+            for sid, before, _ in self._passages[epoch]
+            if before.has_restart and before.has_gap and not (before.has_writes or before.empty_start)
         }
 
     def has_elector_without_past(self, epoch: int) -> bool:

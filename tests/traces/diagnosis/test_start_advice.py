@@ -19,6 +19,8 @@ from zabcheck.cli.main import main
 from zabcheck.traces.diagnosis import explain
 from zabcheck.traces.results.advice import AdviceKind
 
+pytestmark = pytest.mark.usefixtures("without_blind_spots")
+
 
 @pytest.fixture(scope="module")
 def stored(tmp_path_factory):

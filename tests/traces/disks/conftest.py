@@ -10,3 +10,8 @@ def recorded(tmp_path_factory):
     with tarfile.open(Path(__file__).parents[2] / "data/disks/ensembles.tar.xz") as archive:
         archive.extractall(folder := tmp_path_factory.mktemp("disks"))
     return folder / "disks"
+
+
+@pytest.fixture(autouse=True)
+def judge_only_the_disks(without_blind_spots):
+    """Most recordings here have no server logs."""

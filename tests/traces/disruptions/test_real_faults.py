@@ -19,6 +19,7 @@ from zabcheck.cli.main import main
 from zabcheck.reports.text.status import list_status_fields
 from zabcheck.traces import jsonl
 from zabcheck.traces.ingest.opening import open_recording
+from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
 
 DATA = Path(__file__).parents[2] / "data"
 # By recording: whether the fault is ongoing, its kind, the servers of the cause, and the next step.
@@ -169,7 +170,11 @@ def test_event_file_and_redaction_keep_the_cause(name, recordings, tmp_path, cap
     (tmp_path / "events.jsonl").write_bytes(
         jsonl.lines(open_recording([str(recordings / name)]).export_events())
     )
-    assert list_faults(validate(tmp_path / "events.jsonl")) == FAULTS[name]
+    expected = [
+        (*fault, advice if AdviceKind[advice] in READ_ONLY_ADVICE else "VALIDATE_SERVER_FILES")
+        for *fault, advice in FAULTS[name]
+    ]
+    assert list_faults(validate(tmp_path / "events.jsonl")) == expected
     main(["validate", str(recordings / name), "--redact", "--json", "-"])
     output = capsys.readouterr().out
     kinds = {cause["kind"] for item in json.loads(output)["disruptions"] for cause in item["causes"]}

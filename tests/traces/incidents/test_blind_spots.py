@@ -82,7 +82,9 @@ def keep_only_the_late_joiner(log):
 
 def keep_a_stale_file(log):
     text = log.read_text()
-    log.with_suffix(".log.1").write_text(text[: text.index("\n", text.index("broadcast")) + 1])
+    log.with_suffix(".log.1").write_text(
+        text[: text.rindex("\n", 0, text.index("Creating new log file")) + 1]
+    )
     log.write_text(keep_last_start(text))
 
 

@@ -9,7 +9,7 @@ import pytest
 from tests.traces.diagnosis.test_advice import run_validate
 from tests.traces.restart.test_search import check, list_doubts
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_blind_spots")]
 
 BUGS = Path(__file__).parents[2] / "data/bugs"
 DISKS, CONFIGS = "s*/data/version-2/*", "s*/zoo.cfg*"

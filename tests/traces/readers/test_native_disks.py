@@ -53,7 +53,7 @@ from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
 
-pytestmark = needs_extension
+pytestmark = [needs_extension, pytest.mark.usefixtures("without_blind_spots")]
 TESTS = Path(__file__).parents[2]
 ONE = 1 << 32
 RECORDINGS = [

@@ -32,3 +32,8 @@ def recorded_choices(tmp_path_factory):
 def incidents(tmp_path_factory):
     """Likewise, the incidents after which real servers had lost acknowledged writes."""
     return unpack("unverified.tar.xz", tmp_path_factory.mktemp("restart"))
+
+
+@pytest.fixture(autouse=True)
+def judge_only_the_disks(without_blind_spots):
+    """Most recordings here have no server logs."""

@@ -13,6 +13,8 @@ from zabcheck import validate
 from zabcheck.traces.disks import log_tails
 from zabcheck.traces.results.status import Status
 
+pytestmark = pytest.mark.usefixtures("without_blind_spots")
+
 RECORDINGS = Path(__file__).parents[2] / "data/busy"
 FAULTS = (Status.DATA_LOSS, Status.DIVERGED, Status.VIOLATION)
 

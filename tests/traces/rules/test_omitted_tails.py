@@ -47,9 +47,12 @@ def test_a_tail_after_an_empty_start_is_a_suspected_loss(tmp_path):
     assert_stays_stopped(outcome)
 
 
-def test_a_replaced_disk_without_a_tail_is_healthy(tmp_path):
+def test_a_replaced_disk_without_a_tail_is_no_suspected_loss(tmp_path):
     outcome = serve_without_leader(restart_followers(is_wiped=True), tmp_path, ONE + 5)
-    assert (outcome.status, outcome.problems) == ("healthy", ())
+    assert (outcome.shows_no_fault, [each.kind for each in outcome.problems]) == (
+        True,
+        [ProblemKind.OVERWRITTEN_LOGS],
+    )
 
 
 def test_the_first_start_of_a_server_loses_no_disk(tmp_path):
@@ -68,7 +71,7 @@ def test_votes_before_an_empty_start_show_that_the_tail_was_not_committed(tmp_pa
 
 def test_the_tail_of_an_undecided_change_is_copied_before_the_start(tmp_path):
     outcome = serve_without_leader(restart_followers(is_wiped=False), tmp_path)
-    assert (outcome.status, outcome.advice.tails) == ("healthy", (OmittedTail(3, ONE + 6, ONE + 9, 2),))
+    assert (outcome.shows_no_fault, outcome.advice.tails) == (True, (OmittedTail(3, ONE + 6, ONE + 9, 2),))
     text = format_advice(outcome.advice)
     assert text.startswith("copy the dataDir and any dataLogDir of server 3; then start server 3")
     assert text.endswith("removes proposals 0x100000006 to 0x100000009 from server 3 (omitted by epoch 2)")

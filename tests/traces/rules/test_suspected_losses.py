@@ -10,6 +10,8 @@ from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.traces.results.status import ProblemKind
 
+pytestmark = pytest.mark.usefixtures("without_blind_spots")
+
 SERVERS = (1, 2, 3)
 
 
