@@ -54,6 +54,7 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.history.server import State
 from zabcheck.traces.membership.members import UNSET, is_unset
+from zabcheck.traces.results.location import parse_event_location
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
@@ -76,6 +77,7 @@ class Service:
     vote: int | None = None  # the zxid with which the same process then voted
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
+    has_new_file: bool = False  # whether a log file begins with such a restart
     has_writes: bool = False  # whether the log shows that the server opened a transaction log
     has_standalone_writes: bool = False  # by a later process
     joined: Counter[int] = field(
@@ -180,7 +182,8 @@ class Witnesses(Rule):
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
             last.epoch = int(event.epoch)
         # A process begins with round 1, so a log that lacks the start still shows it.
-        last.has_restart |= is_own and event.round == 1 and last.epoch == 0
+        if is_own and event.round == 1 and last.epoch == 0 and not last.has_restart:
+            last.has_restart = last.has_new_file = True
         if is_own and event.epoch == 0 and event.zxid == 0:
             last.empty_start = last.empty_start or event
 
@@ -198,6 +201,8 @@ class Witnesses(Rule):
         if last.is_rejoining:
             last.vote = None  # a learner may acknowledge proposals before it logs UPTODATE
         last.has_ended = last.has_restart = True
+        previous = self.context.gaps.last_events.get(event.track)
+        last.has_new_file |= previous is None or _get_file(previous) != _get_file(event)
         last.has_gap |= self.context.histories.get(event.server).may_have_log_gap
 
     def _on_missing(self, event: Missing) -> None:
@@ -293,7 +298,7 @@ class Witnesses(Rule):
         return {
             sid
             for sid, before, _ in self._passages[epoch]
-            if before.has_restart and before.has_gap and not (before.has_writes or before.empty_start)
+            if before.has_new_file and not (before.has_writes or before.empty_start)
         }
 
     def has_elector_without_past(self, epoch: int) -> bool:
@@ -318,3 +323,7 @@ class Witnesses(Rule):
             any(after.has_elected and after.epoch == epoch for _, _, after in passages)
             or {sid for sid, _, _ in passages} >= voters
         )
+
+
+def _get_file(event: Base) -> str:
+    return parse_event_location(event.at).file
