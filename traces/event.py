@@ -266,6 +266,10 @@ class ElectionBegan(Base, tag="election_began"):
     zxid: Hex
 
 
+class GroupsRead(Base, tag="groups_read"):
+    """A server read a configuration with groups and weights. Its log does not show their values."""
+
+
 class Steered(Base, tag="steered"):
     """A debugger set the next election round (``replay --on apache``), so its votes do not follow from earlier ones."""
 
@@ -750,7 +754,7 @@ Event = (
     | PhaseEntered | Connected | LearnerCame | SyncInputs | SyncSent | SyncReceived | NewleaderReceived | EpochSet
     | NewleaderAcked | Activated | UptodateReceived | FirstProposal | Unreached | Disconnected | CallbackRequested
     | Left | LearnerLost | SnapshotTaken
-    | LogFileOpened | LoggedAgain | Alarm | Steered | Configured | ElectionRestarted
+    | LogFileOpened | LoggedAgain | Alarm | Steered | GroupsRead | Configured | ElectionRestarted
     | Exited | Standalone | SessionEstablished | Warned
     | Proposed | Logged | Counted | Committed | Applied
     | Image | Snapshot | LogFile | Record | Torn | Damaged | Epochs

@@ -71,12 +71,15 @@ def test_weights_may_have_been_edited(unpack):
     assert judge(unpack("edited-weights")) == ("inconclusive", {("ActivationSupport", doubts.UnknownWeights)})
 
 
-def test_majority_needs_no_weights(unpack):
+def test_a_minority_is_a_violation_only_if_no_log_shows_weights(unpack):
     folder = unpack("edited-weights")
     for config in folder.glob(CONFIGS):
         edit(config, r"(group|weight)\..*\n", "")
     assert judge(folder) == ("healthy", set())
     edit(folder / "s3/zookeeper.log", r"\[\[2, 3\]\]", "[[3]]")
+    assert judge(folder) == ("inconclusive", {("ActivationSupport", doubts.UnknownWeights)})
+    for log in folder.glob(LOGS):
+        edit(log, r".*QuorumHierarchical.*\n", "")
     assert validate(folder).violates("ActivationSupport")
 
 

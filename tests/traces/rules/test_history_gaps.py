@@ -17,7 +17,11 @@ def restart(ensemble, sid, snapshot, replayed):
     ensemble.start(sid)
     first_election = max(index for index, line in enumerate(log.lines) if line.endswith("- LOOKING\n"))
     log.lines, rest = log.lines[:first_election], log.lines[first_election:]
-    log.say("FileSnap", f"Reading snapshot /data/version-2/snapshot.{snapshot:x}")
+    if snapshot is None:
+        text = "No snapshot found, but there are log entries. This should only be allowed during upgrading."
+        log.say("FileTxnSnapLog", text)
+    else:
+        log.say("FileSnap", f"Reading snapshot /data/version-2/snapshot.{snapshot:x}")
     log.say("FileTxnSnapLog", f"{replayed} txns loaded in 3 ms")
     log.say("ZKDatabase", f"Snapshot loaded in 9 ms, highest zxid is {zxid:#x}, digest is 0")
     log.lines += rest
@@ -40,7 +44,8 @@ def list_gaps(outcome):
 
 @pytest.mark.parametrize("missing", [0, 1])
 @pytest.mark.parametrize(
-    ("epoch", "snapshot", "needed"), [(1, 0, 5), (2, 0, 8), (2, ONE + 2, 6), (2, TWO, 3), (4, ONE + 4, 7)]
+    ("epoch", "snapshot", "needed"),
+    [(1, 0, 5), (1, None, 5), (2, 0, 8), (2, ONE + 2, 6), (2, TWO, 3), (4, ONE + 4, 7)],
 )
 def test_a_short_replay_is_a_gap(tmp_path, epoch, snapshot, needed, missing):
     ensemble = write_epochs(epoch)

@@ -36,7 +36,10 @@ def list_keywords() -> set[str]:
         if len(message.prefix) >= MIN_PREFIX_CHARS:
             literals.add(message.prefix)
         else:
-            literals |= find_required_literals(re.escape(message.prefix) + message.pattern.pattern)
+            required = find_required_literals(re.escape(message.prefix) + message.pattern.pattern)
+            # Only its class distinguishes a message that has no word.
+            has_words = all(any(map(str.isalpha, each)) for each in required)
+            literals.update(required if has_words else message.classes)
     return {max(re.split(_ESCAPED_CHARACTER, literal), key=len) for literal in literals}
 
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, assert_never
 
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.model.quorums import Hierarchical, Majority
-from zabcheck.traces.event import Notified
+from zabcheck.traces.event import GroupsRead, Notified
 from zabcheck.traces.results.details.doubts import (
     DifferentServerList,
     LinesMayBeLost,
@@ -63,12 +63,16 @@ class MissingEvidenceRule(Rule):
     def __init__(self, context: ValidationContext, logs: LogSegmentRule) -> None:
         super().__init__(context)
         self._logs = logs
+        self._has_logged_groups = False
         self._missing_files = MissingFileDetector(context)
         self.lost_lines = LostLineRule(context)
         self.unrecorded = UnrecordedProcessDetector(context.gaps)
 
     def get_handlers(self) -> EventHandlers:
-        return self._missing_files.get_handlers()
+        return {**self._missing_files.get_handlers(), GroupsRead: self._on_groups_read}
+
+    def _on_groups_read(self, _event: GroupsRead) -> None:
+        self._has_logged_groups = True
 
     def find_missing(self, finding: Finding) -> Doubt | None:
         """Return the missing evidence that explains a finding, if any."""
@@ -90,7 +94,7 @@ class MissingEvidenceRule(Rule):
     def _find_edited_config(self, detail: FindingDetail, segment: LogSegment) -> Doubt | None:
         """Return a doubt if the server may have had quorums that no file of the recording has."""
         counts_servers = detail.needs.server_list in (ServerList.VOTER_QUORUM, ServerList.ACK_QUORUM)
-        if counts_servers and isinstance(self.members.quorums, Hierarchical):
+        if counts_servers and (self._has_logged_groups or isinstance(self.members.quorums, Hierarchical)):
             return UnknownWeights()
         if not isinstance(detail, ActivationWithoutQuorum) or detail.leader not in detail.supporters:
             return None

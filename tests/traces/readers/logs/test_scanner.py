@@ -29,6 +29,7 @@ from zabcheck.formats.streams.source import source_from_file
 from zabcheck.traces.readers.logs.files import split_server_logs
 from zabcheck.traces.readers.logs.keywords import find_keywords, find_required_literals, list_keywords
 from zabcheck.traces.readers.logs.lines import MAX_LINE_BYTES, LineParser
+from zabcheck.traces.readers.logs.message_pattern import MessageKind
 from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS
 
 DATA = Path(__file__).parents[3] / "data"
@@ -369,5 +370,7 @@ def test_every_message_has_a_keyword(message, data):
     """The pattern's assertions only exclude messages, so they are removed."""
     pattern = re.sub(r"\(\?![^()]*\)", "", message.pattern.pattern)
     text = message.prefix + data.draw(st.from_regex(re.compile(pattern, re.ASCII), fullmatch=True))
+    if message.kind is MessageKind.GROUPS_READ:  # which is read only together with its class
+        text = f"{message.classes[0]} {text}"
     assert find_keywords(text.encode(errors="replace"))
     assert find_keywords(json.dumps(text).replace("/", r"\/").encode())
