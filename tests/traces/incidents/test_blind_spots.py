@@ -7,7 +7,7 @@ import shutil
 import pytest
 
 from tests.stored_recordings import ROOT
-from tests.traces.scripted_logs import ONE, TWO, serve
+from tests.traces.scripted_logs import ONE, TWO, Ensemble, serve
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.reports.text.status import describe_outcome, format_first_line
@@ -187,6 +187,15 @@ def test_a_pass_says_when_the_history_began_on_empty_disks(pattern, suffix, tmp_
     outcome = validate(tmp_path / "r")
     assert outcome.status is Status.HEALTHY
     assert re.search(rf"; the ensemble was created at [-\d :]+{suffix}$", format_first_line(outcome, ["r"]))
+
+
+def test_the_time_of_creation_is_on_the_clock_of_the_other_times(tmp_path):
+    ensemble = Ensemble()
+    ensemble.logs[3].second = 5 * 3600
+    ensemble.start(1, 2, 3)
+    ensemble.elect(3, 1, 1, 2)
+    outcome = ensemble.validate(tmp_path)
+    assert outcome.created_at == outcome.incident.since == "2026-03-01 04:00:10"
 
 
 def test_a_history_that_begins_with_data_has_no_time_of_creation(tmp_path):

@@ -53,6 +53,9 @@ UNREADABLE = {
     "wrapped": lambda text: write_lines({"log": line} for line in text.splitlines()).encode(),
     "long banner": lambda text: (BANNER * 10_000 + text).encode(),
     "after a log": lambda text: (LOG_LINE + text).encode(),
+    "after a long log": lambda text: (LOG_LINE * 1000 + text).encode(),
+    "after a long console": lambda text: ("zabcheck: server 1 starts\n" * 10_000 + text).encode(),
+    "after a headline": lambda text: ('{"headline": "run 7"}\n' + BANNER * 10_000 + text).encode(),
     "after a probe": lambda text: f"Mode: leader\n{text}".encode(),
     "within a log": lambda text: f'{LOG_LINE}{{"a": 1, "b"\n{text}'.encode(),
 }

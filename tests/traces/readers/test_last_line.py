@@ -358,6 +358,12 @@ def test_every_start_and_end_of_a_line_is_invalid(form):
         assert list_invalid_lines(terminate([*lines, part, warning])) == ["lines.jsonl, line 5"], part
 
 
+def test_a_record_that_is_cut_at_both_ends_is_invalid():
+    lines, warning = split_warning(JSON_LOGS["journald"])
+    middle = warning[warning.index(b"WARN") - 30 : warning.index(b"WARN") + 30]
+    assert list_invalid_lines(terminate([*lines, middle, warning])) == ["lines.jsonl, line 5"]
+
+
 def test_invalid_json_within_a_docker_line_leaves_safety_undecided():
     lines, warning = split_warning(JSON_LOGS["ECS in Docker"])
     content = terminate([*lines, *encode({"log": json.loads(warning)["log"][:-4]})])
