@@ -121,6 +121,8 @@ class Recording(Base, tag="recording"):
     groups: dict[int, tuple[int, ...]] = {}
     """The members of each group of a hierarchical quorum."""
     weights: dict[int, int] = {}
+    may_use_oracle: bool | None = None
+    """Whether an oracle may let one of two voters lead alone. If an export does not say, it may."""
     upgrades_sessions: bool | None = None
     """Whether the servers can upgrade a local session, which a client may then use before its creation commits."""
     made_by: str | None = None

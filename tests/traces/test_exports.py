@@ -22,6 +22,7 @@ NAMES = {
     "earlier probe": f"{CHANGES}/earlier-probe",
     "refuted mismatch": "tests/data/disks/ensembles/disks/clickhouse-repaired",
     "no local sessions": "tests/data/restart/unverified/ensembles/superseded",
+    "no oracle": f"{CHANGES}/ran-alone/before",
     "no logs": "tests/data/restart/ensembles/ensembles/lagging",
 }
 

@@ -66,7 +66,9 @@ def infer_members(
         members = build_recorded_ensemble(
             frozenset(header.voters), frozenset(header.observers), decode_quorums(header), release_name
         )
-        may_use_oracle = len(header.voters) == 2 and header.made_by == EXPORTER_NAME
+        may_use_oracle = header.may_use_oracle
+        if may_use_oracle is None:
+            may_use_oracle = len(header.voters) == 2 and header.made_by == EXPORTER_NAME
         return replace(members, may_use_oracle=may_use_oracle, upgrades_sessions=header.upgrades_sessions)
     peers, observers = _find_logged_members(files)
     if probes := files.probes:

@@ -166,6 +166,7 @@ class OpenRecording:
         header = structs.replace(
             self.build_header(),
             release=release,
+            may_use_oracle=self.members.may_use_oracle,
             upgrades_sessions=self.members.upgrades_sessions,
             logs=self.log_counts,
             log_ends=ends,
