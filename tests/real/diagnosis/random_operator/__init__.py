@@ -21,14 +21,14 @@ the run is not scored:
 - No disk has the transaction, and no epoch has followed.
 - No loss was observed, but a leader's state could not be read.
 
-The scores in docs/accuracy.md are those of 80 held-out seeds from 105800, on 3.8.0, 3.8.6 and 3.9.6. Two of these runs
-are not scored, for the first of these reasons.
+The scores in docs/accuracy.md are those of 54 held-out runs on 3.8.0, 3.8.6, 3.9.6 and 3.10.0, from the seed 146600:
+72 seeds with `--no-losing`, and 30 with `--losing`. Two of the runs are not scored. A run is *sound* if it has no loss
+and ends with equal trees. *Default logging* is the copy whose logs begin at each server's last start.
 
 The operator causes no power loss, partitions, clock steps or standalone servers. The other results of those seeds are:
 
 - In no run does `CommittedSurvives` hold at a leader change that lost a write.
-- Of the 38 runs without a loss that end with equal trees, 33 are `healthy` with complete text logs. With an earlier
-  archive, `validate` confirms for 24 that the archive's commits survive.
-- Of the 17 runs with a lost write that is still on some disk, one is wrongly `healthy` with rotated text logs.
-- A run that lost writes after an archive was made is never `healthy` with that archive.
+- With logs that begin after the last election, 5 of the 23 losses pass. None of their lost writes is on any disk.
+- With `--restarts` (8 seeds from 146800) and default logging, the 4 rolling restarts pass, and the 4 restarts of all
+  servers are inconclusive. With an earlier archive, all 8 pass.
 """
