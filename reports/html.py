@@ -17,6 +17,7 @@ from zabcheck.reports.commands.guarantees import (
     describe_remedy,
     describe_scopes,
     label_remarks,
+    separate_plan,
 )
 from zabcheck.reports.commands.refine import summarize_refinement
 from zabcheck.reports.diagram.charts import build_search_charts, list_search_statistics
@@ -27,8 +28,11 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from zabcheck.checker.proof.result import RefinementResult
     from zabcheck.checker.result import CheckResult, ScenarioResult
+    from zabcheck.reports.text.plan_steps import AnswerLine
 
 VERDICT_COLUMN = ReportColumn("verdict", "verdict")
 MEANING_COLUMN = ReportColumn("description", "prose")
@@ -36,6 +40,7 @@ MEANING_COLUMN = ReportColumn("description", "prose")
 
 def build_check_page(result: CheckResult) -> ReportPage:
     """Build the HTML report of an exhaustive search or a simulation."""
+    result, plan = separate_plan(result)
     properties = ReportTable(
         "Properties",
         (VERDICT_COLUMN, "property", "depth", MEANING_COLUMN),
@@ -86,7 +91,6 @@ def build_check_page(result: CheckResult) -> ReportPage:
         *describe_bounds(result),
         *label_remarks(result),
     )
-    commands = (f"{suggestion.purpose}: `{suggestion.command}`" for suggestion in result.suggestions)
     return ReportPage(
         verdict=result.verdict,
         query=result.title,
@@ -96,10 +100,20 @@ def build_check_page(result: CheckResult) -> ReportPage:
         summary=()
         if result.verdict == "incomplete"
         else (result.reason or "All reachable states within the bounds were checked.",),
-        remarks=(*map(str, remarks), *commands),
+        diagnosis=_render_plan(plan),
+        commands=tuple((suggestion.purpose, suggestion.command) for suggestion in result.suggestions),
+        remarks=tuple(map(str, remarks)),
         tables=(properties, transitions, search),
         charts=build_search_charts(result),
     )
+
+
+def _render_plan(lines: Sequence[AnswerLine]) -> str:
+    if not lines:
+        return ""
+    from zabcheck.reports.html_diagnosis import render_lines  # noqa: PLC0415 - imports the validator's results
+
+    return render_lines(lines)
 
 
 def build_refinement_page(result: RefinementResult) -> ReportPage:

@@ -10,14 +10,16 @@ from zabcheck.reports.diagram.history_svg import render_history_svg
 from zabcheck.reports.diagram.incident_timeline import render_timeline_svg
 from zabcheck.reports.diagram.page import ReportColumn, ReportPage, ReportTable
 from zabcheck.reports.html import MEANING_COLUMN, VERDICT_COLUMN
-from zabcheck.reports.text.guarantees import describe_other_evidence, list_change_rows
+from zabcheck.reports.html_diagnosis import render_diagnosis
+from zabcheck.reports.text.answer import list_answer_lines
+from zabcheck.reports.text.guarantees import describe_other_evidence, list_change_rows, name_verdict
 from zabcheck.reports.text.humanize import format_count
+from zabcheck.reports.text.incident import format_sentences
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.text.status import describe_outcome, list_other_remarks
+from zabcheck.reports.text.status import format_status_headline
 from zabcheck.reports.timeline_tables import build_timeline_tables
 from zabcheck.traces.results.finding import merge_duplicate_findings
 from zabcheck.traces.results.guarantees import GUARANTEES
-from zabcheck.traces.results.outcome import InconclusiveCause
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
@@ -25,13 +27,8 @@ if TYPE_CHECKING:
 
     from zabcheck.traces.results.outcome import Outcome
 
-# The verdicts of a recording's properties, in table order, as the page words them.
-_RECORDING_VERDICTS = {
-    "violated": "violated",
-    "inconclusive": "inconclusive",
-    "holds": "holds",
-    "not decidable": "not checked",
-}
+# The verdicts of a recording's properties, in table order.
+_VERDICT_ORDER = ("violated", "inconclusive", "holds", "not decidable")
 
 _RECORDING_TITLES = {
     "conforms": "The recording conforms to the protocol",
@@ -73,16 +70,14 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         (VERDICT_COLUMN, "property", "checks", MEANING_COLUMN),
         tuple(
             (
-                verdict,
+                name_verdict(outcome, checked),
                 outcome.labels[checked.property.name],
                 format_count(checked.checked),
                 f"{checked.property.sentence} ({other})"
                 if (other := describe_other_evidence(outcome, checked))
                 else checked.property.sentence,
             )
-            for key, verdict in _RECORDING_VERDICTS.items()
-            for checked in outcome.properties
-            if checked.verdict == key
+            for checked in sorted(outcome.properties, key=lambda each: _VERDICT_ORDER.index(each.verdict))
         ),
     )
     changes = ReportTable(
@@ -100,20 +95,20 @@ def build_validation_page(outcome: Outcome, names: Sequence[str]) -> ReportPage:
         (ReportColumn("unparsed or missing input", "prose"),),
         tuple((note,) for note in outcome.notes),
     )
-    incident = tuple(map(sanitize_line, describe_outcome(outcome)))
+    # A picture has no plan, since its commands could not be copied from there.
+    lines = [line for line in list_answer_lines(outcome) if isinstance(line[1], str)]
+    headline, *sentences = map(sanitize_line, format_sentences(format_status_headline(outcome), lines))
+    has_answer = bool(lines or outcome.problems)
     diagram = build_outcome_diagram(outcome) if outcome.shown else None
-    if diagram and incident:
-        diagram = replace(diagram, headline=incident[0].removesuffix("."), notes=incident[1:])
-    reason = "" if incident and outcome.verdict == "conforms" else outcome.reason
-    cause = outcome.inconclusive_reason and outcome.inconclusive_reason.cause
-    if cause is InconclusiveCause.HISTORY or (outcome.history and outcome.verdict == "violates"):
-        reason = ""  # the title or the line on the history has it
+    if diagram and has_answer:
+        diagram = replace(diagram, headline=headline.removesuffix("."), notes=tuple(sentences))
     return ReportPage(
         verdict=outcome.status.value,
         query=" ".join(names),
         diagram=diagram,
-        title=incident[0].removesuffix(".") if incident else _RECORDING_TITLES[outcome.verdict],
-        summary=(*incident[1:], *filter(None, [reason]), *list_other_remarks(outcome)),
+        title=headline.removesuffix(".") if has_answer else _RECORDING_TITLES[outcome.verdict],
+        summary=() if has_answer else (outcome.reason,),
+        diagnosis=render_diagnosis(outcome, names),
         tables=tuple(
             table
             for table in (

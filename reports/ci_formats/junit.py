@@ -69,7 +69,7 @@ def _add_test_case(element: ET.Element, suite: Suite, case: Case, resolve: PathR
         problem = ET.SubElement(child, _ELEMENT_BY_STATUS[case.status], message=sanitize_text(case.message))
         if case.status != "skipped":
             problem.set("type", case.status)
-            problem.text = sanitize_text(case.details)
+            problem.text = case.shown_details
     if case.diagram_path:
         attachment = resolve(Location(case.diagram_path))
         ET.SubElement(child, "system-out").text = sanitize_text(f"[[ATTACHMENT|{attachment}]]")  # GitLab

@@ -55,7 +55,7 @@ def _render_suite(suite: Suite) -> Iterator[str]:
     for case in detailed[:_MAX_DETAILED_CASES]:
         yield f"**{_escape_markdown(sanitize_line(case.title))}**"
         yield ""
-        yield from (f"    {line}".rstrip() for line in sanitize_text(case.details).split("\n"))
+        yield from (f"    {line}".rstrip() for line in case.shown_details.split("\n"))
         yield ""
     if len(detailed) > _MAX_DETAILED_CASES:
         yield f"Details of {len(detailed) - _MAX_DETAILED_CASES} more results are omitted; use --junit to get them."

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.ci_formats.source_location import parse_location
@@ -13,15 +14,17 @@ from zabcheck.reports.ci_formats.suite import (
     distribute_time,
     join_paragraphs,
     list_warnings,
+    wrap_answer,
     wrap_sentences,
 )
 from zabcheck.reports.commands.check_summary import describe_verdict
-from zabcheck.reports.commands.guarantees import describe_remedy, label_remarks, list_context
+from zabcheck.reports.commands.guarantees import describe_remedy, label_remarks, list_context, separate_plan
 from zabcheck.reports.text.lifecycle import format_root_cause
 from zabcheck.reports.text.trace_table import format_trace_table
 
 if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult, PropertyResult, Trace
+    from zabcheck.reports.text.plan_steps import AnswerLine
 
 _STATUSES: dict[str, Status] = {
     "holds": "passed",
@@ -41,6 +44,7 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         asked: the model's name or the path of its file.
         command: the command line that reproduces the result.
     """
+    whole, (result, plan) = result, separate_plan(result)
     cases = [_build_case(result, name, outcome, command) for name, outcome in result.properties.items()]
     if result.verdict == "incomplete":
         remedy = wrap_sentences(map(str, describe_remedy(result)))
@@ -51,7 +55,11 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         lines += [result.properties[name].where for name in doubted if name in result.properties]
         locations = tuple(location for line in lines for location in parse_location(line))
         cases.append(Case("search", "undecided", result.reason, details, locations))
-    remarks = () if result.verdict == "violated" else list_context(result)
+    if plan:
+        cases = _add_plan(cases, plan)
+    remarks = (
+        () if result.verdict == "violated" else list_context(whole if result.verdict == "holds" else result)
+    )
     return Suite(
         title,
         distribute_time(cases, result.seconds),
@@ -59,6 +67,24 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         asked or result.model,
         warnings=list_warnings(result.caveats, result.copy_warning),
     )
+
+
+def _add_plan(cases: list[Case], plan: list[AnswerLine]) -> list[Case]:
+    """Return the cases with the recovery plan at the start of the first one that did not pass."""
+    from zabcheck.reports.text.plan_steps import list_step_commands  # noqa: PLC0415 - slow to import
+
+    first, lines = next((case for case in cases if case.level), None), wrap_answer(plan)
+    return [
+        replace(
+            case,
+            details=join_paragraphs(lines, [case.details]),
+            summary=join_paragraphs(lines, [case.summary]),
+            commands=list_step_commands(plan),
+        )
+        if case is first
+        else case
+        for case in cases
+    ]
 
 
 def _build_case(result: CheckResult, name: str, outcome: PropertyResult, command: str) -> Case:

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import RESULT
 from zabcheck.reports.commands.validate import build_validation_document
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.reports.text.job_log import escape_json
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.text.status import describe_outcome, format_status_line
+from zabcheck.reports.text.status import format_status_line
 from zabcheck.reports.text.status_changes import describe_silence
 from zabcheck.traces.event import Recording
 

@@ -71,6 +71,7 @@ class GateResult:
     hint: str = ""  # how to settle a check that is inconclusive or could not run
     explanation: str = ""  # of a violation, an outage or an exception in a model
     command: str = ""  # reproduces that from the gate file's directory
+    plan_commands: Sequence[str] = ()  # each is a line of the explanation
     search: str = ""  # the command that searches the shrunk options of a failed walk
     summary: str = ""  # the main part of the explanation
     labels: PropertyLabels = field(default_factory=PropertyLabels)
@@ -96,6 +97,11 @@ class GateResult:
         if self.status != "passed" or kept == self.all_caveats:
             return self.all_caveats
         return *kept, Caveat("Note", self.inapplicable)
+
+    @property
+    def has_evidence(self) -> bool:
+        """Whether the check gets a folder in the evidence directory."""
+        return self.status != "passed" and self != NOT_RUN
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -184,7 +190,7 @@ class ProgressBoard:
 def summarize_gate(
     counts: Mapping[str, int], entries: Sequence[GateEntry], evidence_page: str, verbose_command: str
 ) -> Summary:
-    """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if no check failed."""
+    """Summarize a gate from its ``counts`` per status. ``evidence_page`` is empty if there is no evidence."""
     passed = [entry.result for entry in entries if entry.result.status == "passed"]
     weak_passes = {
         "with unchecked guarantees": sum(bool(result.unchecked) for result in passed),
@@ -262,7 +268,7 @@ def _print_cases(console: Console, entries: Sequence[GateEntry], *, verbose: boo
     if shared:
         console.print()
         print_fields(console, [Field(label, f"[{n}] {text}") for n, (label, text) in enumerate(shared, 1)])
-    if any(entry.result.status == "failed" for entry in entries):
+    if any(entry.result.has_evidence for entry in entries):
         console.print()  # separates the last check from the path of the evidence
 
 
@@ -281,6 +287,9 @@ def _print_failure(console: Console, entry: GateEntry, explanation: str, shared:
     caveats, references = _separate_shared(result.all_caveats, shared)
     _print_marked_line(console, entry, f"{lead}: {result.reason}{result.caveat}{references}")
     for line in explanation.splitlines():
+        if line.strip() in result.plan_commands:
+            console.print(Text(f"  {line}"), soft_wrap=True)  # a line break would end the command
+            continue
         margin = len(line) - len(line.lstrip())
         print_wrapped(console, Text(line.lstrip()), indent=(2 + margin) * bool(line), hanging=2)
     explained = " ".join(explanation.split())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterator
 
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
+    from zabcheck.reports.text.plan_steps import AnswerLine
 
 _REMARK_LABELS = CAVEAT_LABELS | {RemarkKind.DETAIL: "Note"}
 
@@ -97,6 +99,16 @@ def label_remarks(result: CheckResult, omitted: Container[RemarkKind] = ()) -> I
                 yield label_remark(remark, result.labels, is_complete=not omitted)
         elif text not in bug_remarks:
             yield Field("Note", text)
+
+
+def separate_plan(result: CheckResult) -> tuple[CheckResult, list[AnswerLine]]:
+    """Return the result of ``check restart`` without the remark that has its plan, and the plan as labelled lines."""
+    if (plan := getattr(result, "plan", None)) is None:
+        return result, []
+    from zabcheck.reports.text.plan import describe_plan, list_plan_fields  # noqa: PLC0415 - slow to import
+
+    remarks = tuple(each for each in result.remarks if each != describe_plan(plan))
+    return replace(result, remarks=remarks), list(list_plan_fields(plan))
 
 
 def label_remark(remark: Remark, labels: PropertyLabels, *, is_complete: bool = False) -> Field:

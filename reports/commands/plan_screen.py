@@ -8,7 +8,7 @@ from rich.text import Text
 
 from zabcheck.reports.text.plan import introduce_procedure, list_decision_fields, list_host_fields
 from zabcheck.reports.text.plan_steps import describe_steps
-from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, sanitize_line
+from zabcheck.reports.text.sanitize import replace_controls
 from zabcheck.reports.tty.console import print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, print_fields
 
@@ -48,10 +48,9 @@ def print_plan(
 
 
 def _print_step(console: Console, number: int, step: StepText) -> None:
-    sentence = f"{step.sentence[0].upper()}{step.sentence[1:]}{':' if step.parts else '.'}"
-    print_with_prefix(console, Text(f"{number}. ", style="bold"), Text(sentence))
-    for servers, lines in step.parts:
+    print_with_prefix(console, Text(f"{number}. ", style="bold"), Text(step.heading))
+    for servers, lines, _ in step.parts:
         if servers:  # on a line of its own, so that it is not pasted with a command
             print_wrapped(console, Text(f"{servers}:", style="dim"), indent=COMMAND_COLUMN - 2)
         for line in lines:  # any other line break would end a command
-            console.print(Text(" " * COMMAND_COLUMN + sanitize_line(line, MAX_TEXT_LENGTH)), soft_wrap=True)
+            console.print(Text(" " * COMMAND_COLUMN + replace_controls(line)), soft_wrap=True)

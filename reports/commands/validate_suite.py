@@ -14,21 +14,19 @@ from zabcheck.reports.ci_formats.suite import (
     distribute_time,
     join_paragraphs,
     list_warnings,
+    wrap_answer,
     wrap_sentences,
 )
 from zabcheck.reports.commands.validate_trace import describe_match, describe_remedy
+from zabcheck.reports.text.answer import describe_outcome, list_answer_lines
 from zabcheck.reports.text.caveats import list_caveats
 from zabcheck.reports.text.events import list_finding_facts
 from zabcheck.reports.text.guarantees import describe_unchecked
 from zabcheck.reports.text.lifecycle import format_lifecycle
 from zabcheck.reports.text.linearization import format_prefix
+from zabcheck.reports.text.plan_steps import list_step_commands
 from zabcheck.reports.text.recovery import list_restart_risks
-from zabcheck.reports.text.status import (
-    describe_outcome,
-    format_status_headline,
-    format_status_line,
-    list_other_remarks,
-)
+from zabcheck.reports.text.status import format_status_headline, format_status_line, list_other_remarks
 from zabcheck.reports.tty.summary import label_warnings
 from zabcheck.traces.results.details.clients import OperationCannotFollow
 from zabcheck.traces.results.status import Status as OverallStatus
@@ -100,16 +98,20 @@ def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list
             replace(main, message=f"{status}: {main.message}"),
             *(case for case in cases if case is not main),
         ]
-    message, lines = format_status_line(outcome), describe_outcome(outcome)[1:]
+    message, answer, lines = format_status_line(outcome), list_answer_lines(outcome), list[str]()
     if outcome.verdict == "inconclusive" and result == "undecided":
         message = f"{status}: {outcome.reason}"
-        lines += tuple(map(str, describe_remedy(outcome)))
+        lines += map(str, describe_remedy(outcome))
     elif outcome.verdict == "inconclusive":
-        lines += (outcome.reason,)
-    details = join_paragraphs(wrap_sentences(lines), command=command)
+        lines.append(outcome.reason)
+    details = join_paragraphs([*wrap_answer(answer), *wrap_sentences(lines)], command=command)
     is_copying = isinstance(outcome, ModelTraceOutcome) and outcome.is_undecided_by_copying
     locations = parse_location(outcome.copy_warning.where) if outcome.copy_warning and is_copying else ()
-    return [Case(name, result, message, details, locations, description=description), *cases]
+    commands = list_step_commands(answer)
+    return [
+        Case(name, result, message, details, locations, description=description, commands=commands),
+        *cases,
+    ]
 
 
 def _group_by_cause(findings: Iterable[Finding]) -> list[list[Finding]]:
@@ -163,8 +165,16 @@ def _build_case(
                 if location.file_exists
             )
             summary, details = _format_failure_details(outcome, group, command)
+            commands = list_step_commands(list_answer_lines(outcome)) if first is outcome.first else ()
             return Case(
-                name, status, first.observed, details, locations, description=description, summary=summary
+                name,
+                status,
+                first.observed,
+                details,
+                locations,
+                description=description,
+                summary=summary,
+                commands=commands,
             )
     return Case(
         name,
@@ -190,7 +200,9 @@ def _format_failure_details(outcome: Outcome, group: list[Finding], command: str
     distinct = {(other.property, other.detail): other for other in others if other.detail != first.detail}
     related = [f"{outcome.labels[other.property]}: {other.observed}" for other in distinct.values()]
     explanation = (
-        wrap_sentences(describe_outcome(outcome)) if is_main else (),
+        [*wrap_sentences(describe_outcome(outcome)[:1]), *wrap_answer(list_answer_lines(outcome))]
+        if is_main
+        else (),
         format_lifecycle(lifecycle, DETAILS_WIDTH) if lifecycle else (),
         format_prefix(history.violations[0], _PREFIX_OPERATIONS) if history else (),
     )

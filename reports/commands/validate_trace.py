@@ -144,6 +144,7 @@ def adapt_trace_page(page: ReportPage, outcome: ModelTraceOutcome) -> ReportPage
         verdict=outcome.verdict,
         title=headline,
         summary=(*facts, *outcome.remarks),
+        diagnosis="",
         diagram=page.diagram and replace(page.diagram, notes=facts),
     )
 

@@ -27,7 +27,7 @@ from zabcheck.reports.diagram.data import SAME_AS_BASELINE
 from zabcheck.reports.diagram.notation import explain_trace_notation
 from zabcheck.reports.diagram.svg import STYLE, render_lane_header_svg, render_sequence_svg
 from zabcheck.reports.json_keys import serialize
-from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
+from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, replace_controls, sanitize_line, sanitize_name
 from zabcheck.reports.text.value_diff import format_diff
 
 if TYPE_CHECKING:
@@ -77,6 +77,9 @@ class ReportPage:
     diagram: Diagram | None
     title: str = ""  # title and summary are used only without a diagram
     summary: tuple[str, ...] = ()  # paragraphs
+    diagnosis: str = ""  # HTML from `html_diagnosis`, in place of the diagram's notes
+    commands: tuple[tuple[str, str], ...] = ()  # each with its purpose
+    index_link: str = ""  # the address of the gate's index
     remarks: tuple[str, ...] = ()  # qualify the verdict, such as the bounds of a pass
     tables: tuple[ReportTable, ...] = ()
     charts: tuple[Chart, ...] = ()
@@ -87,7 +90,15 @@ class ReportPage:
 
 
 # Concatenated into one script in this order.
-SCRIPTS = ("line_breaks.js", "folding.js", "expression.js", "watch_columns.js", "player.js", "page.js")
+SCRIPTS = (
+    "line_breaks.js",
+    "folding.js",
+    "expression.js",
+    "watch_columns.js",
+    "player.js",
+    "copy.js",
+    "page.js",
+)
 
 
 def render_page(page: ReportPage) -> bytes:
@@ -105,9 +116,10 @@ def render_page(page: ReportPage) -> bytes:
             title=diagram.headline if diagram else sanitize_line(page.title),
             title_prefix=f"{page.verdict}: " if page.is_recording else "",
             needs_attention=page.needs_attention,
-            sentences=map(
-                _render_paragraph, diagram.subtitles if diagram else map(sanitize_line, page.summary)
-            ),
+            sentences=map(_render_paragraph, _list_sentences(page)),
+            diagnosis=Markup(page.diagnosis),  # noqa: S704 - escaped by its template
+            commands=page.commands,
+            index_link=page.index_link,
             remarks=map(_render_paragraph, map(sanitize_line, page.remarks)),
             notation=explain_trace_notation(diagram) if diagram else (),
             baseline=_describe_baseline(diagram),
@@ -135,11 +147,27 @@ def render_page(page: ReportPage) -> bytes:
     )
 
 
+def _list_sentences(page: ReportPage) -> list[str]:
+    """Return the paragraphs below the title."""
+    if (diagram := page.diagram) is None:
+        return list(map(sanitize_line, page.summary))
+    return [
+        each
+        for each in diagram.subtitles
+        if not (page.diagnosis and page.is_recording and each in diagram.notes)
+    ]
+
+
 def _render_paragraph(text: str) -> Markup:
     """Escape ``text``, with a leading ``Label:`` in bold and commands in backticks as code."""
     label = match[0] if (match := _LABEL.match(text)) else ""
-    parts = re.split(r"`([^`]+)`", text.removeprefix(label))
-    return Markup("<b>{}</b>").format(label) * bool(label) + Markup().join(
+    body = _mark_inline_code(text.removeprefix(label))
+    return Markup("<b>{}</b>").format(label) + body if label else body
+
+
+def _mark_inline_code(text: str) -> Markup:
+    parts = re.split(r"`([^`]+)`", text)
+    return Markup().join(
         Markup("<code>{}</code>").format(part) if index % 2 else part for index, part in enumerate(parts)
     )
 
@@ -202,7 +230,11 @@ def _read_resource(name: str) -> str:
 FRAME_STYLE = _read_resource("frame.css")  # colors and the frame around a diagram; shared with the explorer
 PLAYER_SCRIPT = _read_resource("player.js")  # shared with the explorer
 LINE_BREAKS_SCRIPT = _read_resource("line_breaks.js")  # shared with the explorer
-PAGE_STYLE = FRAME_STYLE + _read_resource("page.css")  # excludes the styles of the SVG diagrams
+COPY_SCRIPT = _read_resource("copy.js")  # shared with the gate's index and the explorer
+DIAGNOSIS_STYLE = _read_resource("diagnosis.css")  # shared with the explorer
+PAGE_STYLE = (
+    FRAME_STYLE + _read_resource("page.css") + DIAGNOSIS_STYLE
+)  # excludes the styles of the SVG diagrams
 
 # Loads the explorer's templates too.
 TEMPLATES = Environment(
@@ -213,6 +245,10 @@ TEMPLATES = Environment(
     loader=FileSystemLoader([Path(__file__).parent, Path(__file__).parents[1] / "explorer"]),
 )
 TEMPLATES.globals["generator"] = EXPORT.comment
+TEMPLATES.filters |= {
+    "replace_controls": replace_controls,
+    "inline_code": lambda text: _mark_inline_code(sanitize_line(text, MAX_TEXT_LENGTH)),
+}
 
 
 def compute_csp_hash(text: str) -> str:

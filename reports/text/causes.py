@@ -149,7 +149,7 @@ def list_earlier_fields(
     # The line on the downtime has the stops of leaders.
     stopped = {(item.start, sid) for item in stops for sid in item.causes[0].servers}
     if not is_brief and stopped - find_leader_stops(timeline, incident):
-        sids = sorted({sid for item in stops for sid in item.causes[0].servers} - reported)
+        sids = sorted({sid for item in stops for sid in item.causes[0].servers})
         count, last = _count_separate(stops), format_log_time(stops[-1].start)
         when = (
             f" {count} times" + f", last at {last}" * bool(last) if count > 1 else f" at {last}" * bool(last)

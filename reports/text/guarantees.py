@@ -162,6 +162,13 @@ def _list_missing_files(missing: MissingEvidence) -> Iterator[str]:
         yield f"the transaction logs of {format_servers(sids)}"
 
 
+def name_verdict(outcome: Outcome, result: PropertyOutcome) -> str:
+    """Return the verdict on a property as the screens and pages word it."""
+    if result.verdict != "not decidable":
+        return result.verdict
+    return "undecided" if result.property.name in GUARANTEES and outcome.leader_changes else "not checked"
+
+
 def describe_unchecked(outcome: Outcome, result: PropertyOutcome) -> str:
     """Explain why a property is undecided. The input may have the right kind of evidence, but no case to check."""
     name = result.property.name

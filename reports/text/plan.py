@@ -12,6 +12,7 @@ from zabcheck.reports.text.sanitize import quote_spaces
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from zabcheck.reports.text.plan_steps import AnswerLine
     from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 
 
@@ -88,14 +89,12 @@ def list_host_fields(plan: RecoveryPlan) -> list[tuple[str, str]]:
     return [(label, f"server {text}")] if text and plan.procedures else []
 
 
-def list_plan_fields(
-    plan: RecoveryPlan, remedies: Sequence[tuple[str, str]] = ()
-) -> Iterator[tuple[str, str]]:
+def list_plan_fields(plan: RecoveryPlan, remedies: Sequence[tuple[str, str]] = ()) -> Iterator[AnswerLine]:
     """Yield the plan as labelled lines, for the reports that have no other layout."""
     yield from (*list_decision_fields(plan), *remedies, *list_host_fields(plan))
     for procedure in plan.procedures:
         yield introduce_procedure(plan, procedure)
-        yield from ((f"Step {n}", str(text)) for n, text in enumerate(describe_steps(procedure.steps), 1))
+        yield from ((f"Step {n}", text) for n, text in enumerate(describe_steps(procedure.steps), 1))
     if assumptions := list_plan_assumptions(plan):
         yield "Assumes", "; ".join(assumptions)
 

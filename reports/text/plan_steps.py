@@ -9,6 +9,7 @@ from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.inventory import describe_settlement
 from zabcheck.reports.text.load_faults import format_paths
 from zabcheck.reports.text.plan_commands import (
+    Lines,
     join_lines,
     list_command_lines,
     list_file_checks,
@@ -20,22 +21,48 @@ from zabcheck.traces.results.plan import StepKind
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from zabcheck.reports.text.plan_commands import Lines
     from zabcheck.traces.results.plan import Operation, Step
+
+
+class StepPart(NamedTuple):
+    """A command of a step, or the description of a copy that the operator makes in any way."""
+
+    servers: str  # empty if the step's sentence names just those
+    lines: Lines
+    is_command: bool
+
+    @property
+    def text(self) -> str:
+        """The command or the description as one line."""
+        return join_lines(self.lines)
+
+    def __str__(self) -> str:
+        text = f"`{self.text}`" if self.is_command else self.text
+        return f"{self.servers}: {text}" if self.servers else text
 
 
 class StepText(NamedTuple):
     """A step as an imperative in lower case, and the commands or copies that it consists of."""
 
     sentence: str
-    parts: Sequence[tuple[str, Lines]] = ()  # (the servers, unless the sentence names just those; the lines)
+    parts: Sequence[StepPart] = ()
+
+    @property
+    def heading(self) -> str:
+        """The sentence as it stands above the parts."""
+        return f"{self.sentence[0].upper()}{self.sentence[1:]}{':' if self.parts else '.'}"
 
     def __str__(self) -> str:
-        parts = (
-            f"{servers}: `{join_lines(lines)}`" if servers else f"`{join_lines(lines)}`"
-            for servers, lines in self.parts
-        )
-        return f"{self.sentence}: {', '.join(parts)}" if self.parts else self.sentence
+        return f"{self.sentence}: {', '.join(map(str, self.parts))}" if self.parts else self.sentence
+
+
+AnswerLine = tuple[str, str | StepText]  # a label, and its text
+
+
+def list_step_commands(lines: Iterable[AnswerLine]) -> tuple[str, ...]:
+    """Return the commands of the steps among the lines."""
+    steps = (text for _, text in lines if isinstance(text, StepText))
+    return tuple(part.text for step in steps for part in step.parts if part.is_command)
 
 
 def describe_steps(steps: Sequence[Step]) -> list[StepText]:
@@ -103,18 +130,21 @@ def _add_checks(sentence: str, steps: Sequence[Step]) -> StepText:
     if not checks:
         return StepText(sentence)
     place = f" on {format_servers(sorted(dict(checks)))}" if steps[0].servers[1:] else ""
-    return StepText(f"{sentence}; go on only if this prints nothing{place}", _group_by_lines(checks))
+    return StepText(
+        f"{sentence}; go on only if this prints nothing{place}",
+        _group_by_lines((sid, lines, True) for sid, lines in checks),
+    )
 
 
-def _group_by_lines(parts: Iterable[tuple[int, Lines]]) -> list[tuple[str, Lines]]:
-    """Return `StepText.parts` for pairs of a server and its command or copy."""
-    sids_by_lines: dict[Lines, set[int]] = defaultdict(set)
-    for sid, lines in parts:
-        sids_by_lines[lines].add(sid)
+def _group_by_lines(parts: Iterable[tuple[int, Lines, bool]]) -> list[StepPart]:
+    """Return `StepText.parts`, given each server, its command or copy, and whether that is a command."""
+    sids_by_lines: dict[tuple[Lines, bool], set[int]] = defaultdict(set)
+    for sid, lines, is_command in parts:
+        sids_by_lines[lines, is_command].add(sid)
     everyone = set().union(*sids_by_lines.values())
     return [
-        ("" if sids == everyone else format_servers(sorted(sids)), lines)
-        for lines, sids in sids_by_lines.items()
+        StepPart("" if sids == everyone else format_servers(sorted(sids)), lines, is_command)
+        for (lines, is_command), sids in sids_by_lines.items()
     ]
 
 
@@ -151,7 +181,7 @@ def _summarize_change(step: Step, servers: str) -> str:
 
 def _describe_change(step: Step, servers: str) -> StepText:
     parts = (
-        (operation.server, lines or (_describe_copy(operation, step),))
+        (operation.server, lines or (_describe_copy(operation, step),), bool(lines))
         for operation, lines in zip(step.operations, list_command_lines(step), strict=True)
     )
     return StepText(_summarize_change(step, servers), _group_by_lines(parts))

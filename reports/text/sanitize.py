@@ -64,6 +64,11 @@ def sanitize_name(text: str) -> str:
 
 
 def sanitize_text(text: str, max_length: int = MAX_TEXT_LENGTH) -> str:
-    """Sanitize multi-line text like `sanitize_line`, but keep its newlines."""
-    sanitized = "\n".join(map(replace_controls, text[:max_length].split("\n")))
-    return sanitized if len(text) <= max_length else f"{sanitized}… ({len(text):,} characters)"
+    """Sanitize multi-line text like `sanitize_line`, but keep its newlines.
+
+    Long text ends with a whole line if it can, because a part of a command can do harm.
+    """
+    if len(text) <= max_length:
+        return "\n".join(map(replace_controls, text.split("\n")))
+    whole, line_end, part = text[:max_length].rpartition("\n")
+    return f"{sanitize_text(whole + line_end or part, max_length)}… ({len(text):,} characters)"

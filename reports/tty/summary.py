@@ -16,7 +16,7 @@ from rich.text import Text
 
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.reports.text.job_log import escape_line
-from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
+from zabcheck.reports.text.sanitize import replace_controls
 from zabcheck.reports.tty.console import VERDICT_STYLES, create_console, print_labelled, print_wrapped
 
 if TYPE_CHECKING:
@@ -103,7 +103,7 @@ def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0
 def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
     """Print each command after its label. Omit commands that sanitizing would alter."""
     printable = [
-        (label, command) for label, command in commands if escape_line(sanitize_line(command)) == command
+        (label, command) for label, command in commands if escape_line(replace_controls(command)) == command
     ]
     label_width = max(label_width, _measure_labels(printable))
     for label, command in printable:

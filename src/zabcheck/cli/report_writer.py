@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -218,9 +219,11 @@ class ReportWriter:
             from zabcheck.reports.diagram.page import render_page as html
 
             self.save(self._html, html(page))
-        if page and self._evidence and any(suite.has_failed for suite in suites):
+        if page and self._evidence and any(map(_needs_evidence, suites)):
             with continue_on_error():
-                write_folder(self._evidence, _build_evidence_files(document, suites, page, events))
+                write_folder(
+                    self._evidence, _build_evidence_files(document, suites, _link_to_gate(page), events)
+                )
                 self.written_paths.append(self._evidence.name)
         for suffix, file in self._exports:
             if file and not (page and page.diagram):
@@ -244,21 +247,42 @@ class ReportWriter:
                 self.save(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
 
 
+def _needs_evidence(suite: Suite) -> bool:
+    """Return whether a check has failed or, since a gate's index links to each report, is inconclusive in a gate."""
+    is_inconclusive = any(case.status == "undecided" for case in suite.cases)
+    return suite.has_failed or (is_inconclusive and gate_messages.get() is not None)
+
+
+def _link_to_gate(page: ReportPage) -> ReportPage:
+    """Return the report of a gate's check with a link to the index, and with the command that repeats the check."""
+    from zabcheck.reports.artifacts import INDEX_NAME
+
+    if (messages := gate_messages.get()) is None:
+        return page
+    rerun = (
+        [("Rerun, in the folder of the gate file", command)] if (command := messages.get("command")) else []
+    )
+    return replace(page, index_link=f"../{INDEX_NAME}", commands=(*rerun, *page.commands))
+
+
 def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Suite:
     """Return ``build(command)``. The gate adapts the command to its directory, so it gets that separately."""
-    from zabcheck.reports.ci_formats.suite import COPY_RULE, describe_problems
-    from zabcheck.reports.text.sanitize import sanitize_text
+    from zabcheck.reports.ci_formats.suite import COPY_RULE, describe_problems, sanitize_details
 
     if (messages := gate_messages.get()) is None:
         return build(command)
     suite = build("")
     messages["locations"] = suite.locations_by_kind
     messages["warning"] = next((case.message for case in suite.warnings if case.name == COPY_RULE), "")
+    messages["command"] = command
     if suite.has_failed:
         explanation = describe_problems(suite)
         summary = next(case.summary for case in suite.cases if case.status == "failed") or explanation
+        commands = [each for case in suite.cases for each in case.commands]
         messages.update(
-            explanation=sanitize_text(explanation), summary=sanitize_text(summary), command=command
+            explanation=sanitize_details(explanation, commands),
+            summary=sanitize_details(summary, commands),
+            plan_commands=commands,
         )
     return suite
 

@@ -11,6 +11,7 @@ from zabcheck.explorer.endpoints import Endpoints, require_int
 from zabcheck.reports.commands.validate import build_finding_document
 from zabcheck.reports.explorer.summary import serialize_violation_summary
 from zabcheck.reports.html_validation import needs_attention
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.reports.text.events import (
     describe_event,
     format_date,
@@ -20,7 +21,7 @@ from zabcheck.reports.text.events import (
     serialize_event,
 )
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
-from zabcheck.reports.text.status import describe_outcome, format_status_headline
+from zabcheck.reports.text.status import format_status_headline
 from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.timeline import format_event_details, format_event_source
 from zabcheck.traces.diagnosis.timeline import Timeline

@@ -28,10 +28,11 @@ from zabcheck.former_names import REVISION
 from zabcheck.gate.config import read_gate_file
 from zabcheck.gate.example import build_example
 from zabcheck.gate.matrix import expand_tables
-from zabcheck.gate.report import INDEX_NAME, GateReport
+from zabcheck.gate.report import GateReport
 from zabcheck.gate.resources import ResourcePool, compute_default_memory
 from zabcheck.gate.runner import GateRunner
 from zabcheck.gate.schema import build_gate_schema
+from zabcheck.reports.artifacts import INDEX_NAME
 from zabcheck.reports.commands.gate import (
     ProgressBoard,
     decide_gate_verdict,

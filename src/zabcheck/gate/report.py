@@ -1,4 +1,4 @@
-"""Converts a gate's results to JSON entries, CI test cases, and an evidence directory for the failed checks.
+"""Converts a gate's results to JSON entries, CI test cases, and an evidence directory for the checks that did not pass.
 
 Two runs with the same results write identical reports, except for the times in JUnit XML.
 """
@@ -15,11 +15,11 @@ from shlex import join, quote
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flags
-from zabcheck.reports.artifacts import DIAGRAM_NAME, README_NAME
+from zabcheck.reports.artifacts import DIAGRAM_NAME, INDEX_NAME, PAGE_NAME, README_NAME
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs, list_warnings
-from zabcheck.reports.commands.gate import GateEntry
-from zabcheck.reports.diagram.index import render_index_page
+from zabcheck.reports.commands.gate import GateEntry, decide_gate_verdict
+from zabcheck.reports.diagram.index import IndexEntry, render_index_page
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
 
 if TYPE_CHECKING:
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from zabcheck.gate.matrix import GateCheck
     from zabcheck.reports.commands.gate import GateResult
 
-INDEX_NAME = "index.html"
 MAX_SLUG_LENGTH = 60  # characters of a check's command line in the name of its evidence subdirectory
 
 
@@ -55,7 +54,7 @@ class GateReport:
                 "expected": str(check.expected),
                 "status": result.status,
                 "reason": result.reason_with_hint,
-                "evidence": str(self._get_check_directory(number)) if result.status == "failed" else None,
+                "evidence": str(self._get_check_directory(number)) if result.has_evidence else None,
                 "vacuous": list(result.vacuous),
                 "undecided": list(result.undecided),
                 "unchecked": list(result.unchecked),
@@ -100,12 +99,12 @@ class GateReport:
 
     @property
     def evidence_files(self) -> dict[str, bytes]:
-        """The contents of the evidence directory by relative path; empty if no check failed."""
+        """The contents of the evidence directory by relative path; empty if every check that ran has passed."""
         return dict(self._iter_evidence_files())
 
     def _iter_evidence_files(self) -> Iterator[tuple[str, bytes]]:
         for number, (check, result) in enumerate(self._results, 1):
-            if result.status == "failed":
+            if result.has_evidence:
                 comparison = [f"Expected: {check.expected.description}", f"Actual:   {result.description}"]
                 readme = join_paragraphs(
                     [self._append_commands(comparison, check, result)],
@@ -114,14 +113,31 @@ class GateReport:
                 files = {**result.evidence, README_NAME: sanitize_text(readme.rstrip(), len(readme)) + "\n"}
                 name = self._get_check_directory(number).name
                 yield from ((f"{name}/{file}", text.encode()) for file, text in files.items())
-        if any(result.status == "failed" for _, result in self._results):
-            yield INDEX_NAME, render_index_page(self.suite.name, self._iter_failed_cases())
+        if any(result.has_evidence for _, result in self._results):
+            verdict = decide_gate_verdict(Counter(result.status for _, result in self._results))
+            yield INDEX_NAME, render_index_page(self.suite.name, verdict, list(self._iter_index_entries()))
 
-    def _iter_failed_cases(self) -> Iterator[tuple[str, Case]]:
-        """Yield each failed case with the name of its evidence subdirectory."""
-        for number, case in enumerate(self.suite.cases, 1):
-            if case.status == "failed":
-                yield self._get_check_directory(number).name, case
+    def _iter_index_entries(self) -> Iterator[IndexEntry]:
+        for number, (case, (check, result)) in enumerate(
+            zip(self.suite.cases, self._results, strict=True), 1
+        ):
+            if result.status == "passed":
+                continue
+            folder = self._get_check_directory(number).name
+            report = PAGE_NAME if PAGE_NAME in result.evidence else README_NAME
+            commands = (
+                ("Rerun", self._format_command(check, result)),
+                ("Search", self._adapt_command(result.search)),
+            )
+            yield IndexEntry(
+                case.name,
+                case.message,
+                result.explanation,
+                result.plan_commands,
+                commands=[(label, command) for label, command in commands if command],
+                link=f"{folder}/{report}" if result.has_evidence else "",
+                picture=f"{folder}/{DIAGRAM_NAME}" if DIAGRAM_NAME in result.evidence else "",
+            )
 
     def _get_check_directory(self, number: int) -> Path:
         """Return the evidence subdirectory of a check, named by its 1-based number and a portable slug of its title."""
@@ -144,7 +160,7 @@ class GateReport:
             details = self._append_commands([result.explanation or action], check, result)
         elif result.bounds:
             details = f"Bounds: {format_flags(result.bounds)}"
-        if result.status == "failed":
+        if result.has_evidence:
             directory = self._get_check_directory(number)
             details += f"\n\nEvidence: {directory}"
             diagram_path = str(directory / DIAGRAM_NAME) if DIAGRAM_NAME in result.evidence else ""
@@ -157,6 +173,7 @@ class GateReport:
             result.seconds,
             f"Expected: {check.expected.description}",
             diagram_path,
+            commands=tuple(result.plan_commands),
             is_warning=result.status == "passed" and bool(result.unchecked),
         )
 

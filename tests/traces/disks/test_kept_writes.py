@@ -12,7 +12,7 @@ from tests.traces.story import ONE, TWO, legal
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.traces.event import Alarm, Loaded, Looking, SyncReceived, UptodateReceived
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import ProblemKind

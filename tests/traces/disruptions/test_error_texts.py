@@ -12,8 +12,8 @@ from tests.traces.disruptions.test_excerpts import FOLLOWING, LISTENING, NODE_EX
 from zabcheck import validate
 from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED, find_bug
 from zabcheck.reports.text.advice import ADVICE_TEMPLATES
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.reports.text.sanitize import quote_spaces
-from zabcheck.reports.text.status import describe_outcome
 from zabcheck.reports.tty.console import create_console, print_labelled
 from zabcheck.traces.disruptions.bug_signs import PATTERN_BY_BUG
 from zabcheck.traces.results.advice import AdviceKind

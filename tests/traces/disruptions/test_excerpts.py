@@ -5,7 +5,7 @@ import re
 import pytest
 
 from zabcheck import validate
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 
 FOLLOWING = ("Follower", "Exception when following the leader")
 CALLBACK = ("QuorumCnxManager", "Have smaller server identifier, so dropping the connection: (3, 1)", "")

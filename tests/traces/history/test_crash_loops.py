@@ -9,7 +9,7 @@ from tests.traces.degradations import read_entries
 from tests.traces.outages import ServerLog, save, serving
 from tests.traces.scaled_inputs import build_logs
 from zabcheck import validate
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import Status
 

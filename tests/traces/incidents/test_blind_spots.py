@@ -10,7 +10,8 @@ from tests.stored_recordings import ROOT
 from tests.traces.scripted_logs import ONE, TWO, Ensemble, serve
 from zabcheck import validate
 from zabcheck.cli.main import main
-from zabcheck.reports.text.status import describe_outcome, format_first_line
+from zabcheck.reports.text.answer import describe_outcome
+from zabcheck.reports.text.status import format_first_line
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.results.advice import AdviceKind

@@ -15,7 +15,8 @@ from tests.traces.readers.test_four_letter_words import NOT_RUNNING, NOT_SERVING
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.model.quorums import Group, Hierarchical
-from zabcheck.reports.text.status import describe_outcome, format_status_line
+from zabcheck.reports.text.answer import describe_outcome
+from zabcheck.reports.text.status import format_status_line
 from zabcheck.traces.incidents.tolerance import count_tolerated_failures
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.live import LiveValidator

@@ -23,7 +23,7 @@ from zabcheck.reports.commands.timeline_json import build_timeline_document
 from zabcheck.reports.diagram.incident_timeline import render_timeline_svg
 from zabcheck.reports.diagram.page import render_page
 from zabcheck.reports.html_validation import build_validation_page
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.reports.text.timeline import find_precursor, list_timeline_fields
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Warned

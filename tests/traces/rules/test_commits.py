@@ -8,8 +8,8 @@ import pytest
 from tests.traces.outages import ServerLog
 from tests.traces.scripted_logs import ONE, TWO, restore_repeatedly, serve
 from zabcheck import validate
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.reports.text.guarantees import list_guarantee_fields
-from zabcheck.reports.text.status import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.details.kinds import FindingKind
 from zabcheck.traces.results.status import ProblemKind, Status

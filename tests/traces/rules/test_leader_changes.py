@@ -12,7 +12,7 @@ from zabcheck import Limits, Options, UsageError, check, validate
 from zabcheck.cli.main import main
 from zabcheck.model.properties import GUARANTEE_LABELS
 from zabcheck.model.zookeeper.catalog.unmodeled_settings import UNMODELED_SETTINGS
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.status import ProblemKind
 

@@ -19,7 +19,7 @@ from tests.traces.story import (
     legal,
     vote,
 )
-from zabcheck.reports.text.status import describe_outcome
+from zabcheck.reports.text.answer import describe_outcome
 from zabcheck.traces.event import (
     Activated,
     Alarm,

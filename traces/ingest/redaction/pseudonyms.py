@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 
 # ZooKeeper's own file names.
 STANDARD_FILE_PATTERN = re.compile(
-    r"acceptedEpoch|currentEpoch(?:\.tmp)?|updatingEpoch|myid|version-2"
+    r"acceptedEpoch|currentEpoch(?:\.tmp)?|updatingEpoch|myid"
+    r"|version-2(?:\.new-z[0-9a-f]{5}|\.old[0-9]{1,6})?"
     r"|zoo\.cfg(?:\.dynamic(?:\.next|\.[0-9a-f]{1,9})?)?"
 )
 # Elsewhere than in a data directory, the digits could be anything.
