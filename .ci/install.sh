@@ -25,6 +25,7 @@ install_optional_tools() {
         groups+=("default-jdk-headless zookeeper libcurator-recipes-java libzookeeper-mt-dev")
     command -v mvn >/dev/null || groups+=(maven)
     command -v chromium >/dev/null || groups+=(chromium)
+    command -v firefox-esr >/dev/null || groups+=(firefox-esr)
     [ -x /usr/sbin/sshd ] || groups+=(openssh-server)
     command -v sudo >/dev/null || groups+=(sudo)
     { command -v ip && command -v nft; } >/dev/null || groups+=("iproute2 nftables")
@@ -61,6 +62,11 @@ if command -v chromium >/dev/null; then
     export ZABCHECK_BROWSER=required
 else
     echo "ci: Chromium is not there and could not be installed: the tests of pages are skipped"
+fi
+if command -v firefox-esr >/dev/null; then
+    export ZABCHECK_FIREFOX=required
+else
+    echo "ci: Firefox is not there and could not be installed: the smoke tests of pages in it are skipped"
 fi
 [ -x /usr/sbin/sshd ] || echo "ci: sshd is not there and could not be installed: the tests of collection over ssh are skipped"
 command -v sudo >/dev/null || echo "ci: sudo is not there and could not be installed: the test of collect --sudo is skipped"

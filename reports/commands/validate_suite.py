@@ -103,7 +103,7 @@ def _put_status_first(outcome: Outcome, cases: list[Case], command: str) -> list
         message = f"{status}: {outcome.reason}"
         lines += map(str, describe_remedy(outcome))
     elif outcome.verdict == "inconclusive":
-        lines.append(outcome.reason)
+        lines.append(f"Undecided: {outcome.reason}.")
     details = join_paragraphs([*wrap_answer(answer), *wrap_sentences(lines)], command=command)
     is_copying = isinstance(outcome, ModelTraceOutcome) and outcome.is_undecided_by_copying
     locations = parse_location(outcome.copy_warning.where) if outcome.copy_warning and is_copying else ()
