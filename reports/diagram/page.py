@@ -103,7 +103,8 @@ SCRIPTS = (
 
 def render_page(page: ReportPage) -> bytes:
     """Render ``page`` as a self-contained HTML file."""
-    diagram, script = page.diagram, "".join(map(_read_resource, SCRIPTS))
+    diagram = page.diagram
+    script = "".join(map(_read_resource, SCRIPTS)) if diagram else COPY_SCRIPT
     style = PAGE_STYLE + STYLE + lifecycle_svg.STYLE + incident_timeline.STYLE * bool(page.timeline_svg)
     frames = _render_frames(diagram) if diagram and diagram.views else None
     style += ensemble_svg.STYLE * bool(frames) + history_svg.STYLE * bool(page.history_svg)
