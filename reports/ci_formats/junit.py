@@ -44,8 +44,8 @@ def render_junit(suites: Sequence[Suite]) -> bytes:
             )
         for case in suite.cases:
             _add_test_case(element, suite, case, resolve)
-        if suite.notes:
-            ET.SubElement(element, "system-out").text = sanitize_text("\n".join(suite.notes))
+        if notes := (*suite.notes, *map(": ".join, suite.commands)):
+            ET.SubElement(element, "system-out").text = sanitize_text("\n".join(notes))
     ET.indent(root)
     document: bytes = ET.tostring(root, encoding="utf-8", xml_declaration=True)
     return escape_xml(document.decode()).encode() + b"\n"

@@ -45,6 +45,13 @@ def _render_suite(suite: Suite) -> Iterator[str]:
     for remark in suite.notes:
         yield _escape_markdown(replace_controls(sanitize_text(remark)))
         yield ""
+    for purpose, command in suite.commands:
+        yield from (
+            f"{_escape_markdown(sanitize_line(purpose))}:",
+            "",
+            f"    {replace_controls(command)}",
+            "",
+        )
     yield "| | Check | zabcheck result |"  # `file_kind` recognizes reports by this line
     yield "|---|---|---|"
     for label, names, message in _group_table_rows(suite):

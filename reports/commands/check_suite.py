@@ -66,6 +66,9 @@ def build_check_suite(result: CheckResult, title: str, asked: str = "", command:
         remarks,
         asked or result.model,
         warnings=list_warnings(result.caveats, result.copy_warning),
+        commands=()
+        if result.verdict == "violated"
+        else tuple((each.purpose, each.command) for each in result.suggestions),
     )
 
 

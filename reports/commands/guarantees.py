@@ -116,8 +116,7 @@ def label_remark(remark: Remark, labels: PropertyLabels, *, is_complete: bool = 
 
 
 def list_context(result: CheckResult) -> tuple[str, ...]:
-    """List the sentences that accompany a result in pages and CI reports."""
-    commands = (f"{suggestion.purpose}: {suggestion.command}" for suggestion in result.suggestions)
+    """List the sentences that accompany a result in CI reports."""
     fields = (
         *describe_guarantees(result),
         *describe_composition(result),
@@ -126,4 +125,4 @@ def list_context(result: CheckResult) -> tuple[str, ...]:
         *describe_walks(result),
         *label_remarks(result),
     )
-    return (*map(str, fields), *commands)
+    return tuple(map(str, fields))

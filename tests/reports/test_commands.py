@@ -15,6 +15,8 @@ from markdown_it import MarkdownIt
 from tests.stored_recordings import ROOT
 from zabcheck import validate
 from zabcheck.cli.main import main
+from zabcheck.reports.ci_formats.markdown import render_markdown
+from zabcheck.reports.ci_formats.suite import Suite
 from zabcheck.reports.text.answer import list_answer_lines
 from zabcheck.reports.text.plan_steps import describe_steps, list_step_commands
 from zabcheck.reports.text.sanitize import MAX_LINE_LENGTH, sanitize_text
@@ -195,3 +197,13 @@ def test_redaction_keeps_the_arguments_of_each_command(incident):
 
 def test_shortened_text_has_no_part_of_a_command():
     assert sanitize_text("Step 1:\nrm -r data/old\n", 18) == "Step 1:\n… (23 characters)"
+
+
+def test_markdown_has_a_suggested_command_in_a_block_of_its_own():
+    suite = Suite("check", (), commands=(("Continue", "zabcheck check a_*.py --crashes 2"),))
+    blocks = [
+        each.content
+        for each in MarkdownIt().parse(render_markdown([suite]).decode())
+        if each.type == "code_block"
+    ]
+    assert blocks == ["zabcheck check a_*.py --crashes 2\n"]
