@@ -35,7 +35,9 @@ def main() -> None:
         with PageServer(ModelEndpoints(Explorer(model, model.scope()), name), 0) as server:
             threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01}).start()
             connection = http.client.HTTPConnection(LOOPBACK, server.server_port)
-            state_times, diagram_times = time_walks(connection, arguments.walks, arguments.steps)
+            state_times, diagram_times = time_walks(
+                connection, server.token, arguments.walks, arguments.steps
+            )
             connection.close()
             server.shutdown()
         print(
@@ -46,16 +48,16 @@ def main() -> None:
 
 
 def time_walks(
-    connection: http.client.HTTPConnection, walks: int, steps: int
+    connection: http.client.HTTPConnection, token: str, walks: int, steps: int
 ) -> tuple[list[float], list[float]]:
     """Return the latencies of the state requests and of the diagram requests, in seconds."""
     state_times, diagram_times = [], []
     for seed in range(walks):
         random, path = Random(seed), list[str]()
         for _ in range(steps):
-            state, seconds = time_request(connection, "place", path)
+            state, seconds = time_request(connection, f"/{token}/api/place", path)
             state_times.append(seconds)
-            diagram_times.append(time_request(connection, "diagram", path)[1])
+            diagram_times.append(time_request(connection, f"/{token}/api/diagram", path)[1])
             if not state["enabled"]:
                 break
             path.append(random.choice(state["enabled"])["name"])
@@ -66,7 +68,7 @@ def time_request(connection: http.client.HTTPConnection, route: str, path: list[
     """Return the response and its latency in seconds."""
     body = json.dumps({"root": 0, "path": path})
     began = time.perf_counter()
-    connection.request("POST", f"/api/{route}", body, JSON)
+    connection.request("POST", route, body, JSON)
     answer = connection.getresponse().read()
     return json.loads(answer), time.perf_counter() - began
 

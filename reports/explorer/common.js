@@ -11,7 +11,7 @@ function createElement(tag, text = "", classes = "") {
 }
 
 async function callApi(endpoint, body) {
-  const response = await fetch(`/api/${endpoint}`, {
+  const response = await fetch(`api/${endpoint}`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(body),

@@ -68,11 +68,15 @@ def send(
     path: str,
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
+    *,
+    with_token: bool = True,
 ) -> tuple[http.client.HTTPResponse, bytes]:
     """Send an HTTP request, and return the response and its body."""
     connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=60)
     try:
-        connection.request(method, path, body, dict(headers or {}))
+        connection.request(
+            method, f"/{server.token}{path}" if with_token else path, body, dict(headers or {})
+        )
         response = connection.getresponse()
         return response, response.read()
     finally:

@@ -28,6 +28,7 @@ def test_serves_static_files_with_security_headers(server: PageServer) -> None:
         assert media in (response.getheader("Content-Type") or "")
         assert "default-src 'none'" in (response.getheader("Content-Security-Policy") or "")
         assert "Access-Control-Allow-Origin" not in response.headers
+        assert response.getheader("Referrer-Policy") == "no-referrer"
         assert body
         assert b"http://" not in body.replace(b"http://www.w3.org", b"")
 
@@ -37,6 +38,18 @@ def test_serves_static_files_with_security_headers(server: PageServer) -> None:
 )
 def test_other_paths_are_not_found(server: PageServer, path: str) -> None:
     assert send(server, "GET", path)[0].status == 404
+
+
+def test_answers_only_requests_with_its_token(server):
+    with PageServer(server.endpoints, 0) as other:
+        prefixes = ("", f"/{other.token}", f"/{server.token[:-1]}", f"/{server.token}0", f"/x/{server.token}")
+    requests = [("POST", "/api/about", b"{}"), *(("GET", path, None) for path in server.files)]
+    for prefix in prefixes:
+        for method, path, body in requests:
+            response, content = send(server, method, prefix + path, body, JSON, with_token=False)
+            assert response.status == 403
+            assert b"Open the URL that `zabcheck explore` printed" in content
+            assert server.token not in f"{response.headers}{content}"
 
 
 @pytest.mark.slow
@@ -68,7 +81,7 @@ def test_rejects_foreign_host_header(server: PageServer, host: str) -> None:
 def test_rejects_foreign_origin(server: PageServer) -> None:
     for origin in ("http://evil.example", "null", f"https://127.0.0.1:{server.server_port}"):
         assert send(server, "POST", "/api/about", b"{}", {"Origin": origin, **JSON})[0].status == 403
-    own = server.address.rstrip("/")
+    own = f"http://127.0.0.1:{server.server_port}"
     assert send(server, "POST", "/api/about", b"{}", {"Origin": own, **JSON})[0].status == 200
 
 

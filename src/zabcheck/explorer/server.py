@@ -1,12 +1,14 @@
 """A loopback HTTP server for one explorer page: static files over GET, and JSON endpoints over POST.
 
-Other sites in the same browser must not reach the endpoints. The server therefore rejects foreign Host headers (DNS
-rebinding), foreign origins, and content types other than JSON, which an HTML form could send.
+Every user of the machine can connect to a loopback port, so every path starts with a random token. The pages use
+relative URLs and send no Referer. Against other sites in the same browser, the server also rejects foreign Host headers
+(DNS rebinding), foreign origins, and content types other than JSON, which an HTML form could send.
 """
 
 from __future__ import annotations
 
 import json
+import secrets
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
@@ -19,6 +21,10 @@ if TYPE_CHECKING:
 LOOPBACK = "127.0.0.1"
 _MAX_BODY_BYTES = 8 * 2**20
 _IDLE_TIMEOUT_SECONDS = 30.0
+_WRONG_TOKEN = (
+    "This URL lacks the token of the running explorer. Open the URL that `zabcheck explore` printed. "
+    "To keep your position, append the part of this URL that starts with #."
+)
 _SECURITY_HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
     "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -43,13 +49,14 @@ class PageServer(ThreadingHTTPServer):
     def __init__(self, endpoints: Endpoints, port: int) -> None:
         self.endpoints = endpoints
         self.files = load_page_files(endpoints.page)
+        self.token = secrets.token_hex(16)
         super().__init__((LOOPBACK, port), PageHandler)
         self.hosts = {f"{name}:{self.server_port}" for name in (LOOPBACK, "localhost")}
 
     @property
     def address(self) -> str:
-        """The URL of the page."""
-        return f"http://{LOOPBACK}:{self.server_port}/"
+        """The URL of the page, with the token."""
+        return f"http://{LOOPBACK}:{self.server_port}/{self.token}/"
 
     def handle_error(self, *_: object) -> None:
         """Ignore errors, which arise when a browser disconnects."""
@@ -69,12 +76,19 @@ class PageHandler(BaseHTTPRequestHandler):
         """Serve a static file of the page."""
         if not self._accept_origin():
             return
-        media_type, content = self.server.files.get(self.path, ("text/plain", b"not found\n"))
-        self._send(200 if self.path in self.server.files else 404, media_type, content)
+        if (route := self._find_route()) is None:
+            self._send(403, "text/plain", f"{_WRONG_TOKEN}\n".encode())
+        elif route in self.server.files:
+            self._send(200, *self.server.files[route])
+        else:
+            self._send(404, "text/plain", b"not found\n")
 
     def do_POST(self) -> None:
-        """Validate a JSON request to ``/api/NAME`` and dispatch it."""
+        """Validate a JSON request to ``/TOKEN/api/NAME`` and dispatch it."""
         if not self._accept_origin():
+            return
+        if (route := self._find_route()) is None:
+            self._send_error_json(403, _WRONG_TOKEN)
             return
         length = self.headers.get("Content-Length", "")
         if not (length.isascii() and length.isdigit() and int(length) <= _MAX_BODY_BYTES):
@@ -91,8 +105,11 @@ class PageHandler(BaseHTTPRequestHandler):
         if not isinstance(request, dict):
             self._send_error_json(400, "the request body must be a JSON object")
             return
+        self._answer(route.removeprefix("/api/"), request)
+
+    def _answer(self, endpoint: str, request: dict[str, object]) -> None:
         try:
-            response = self.server.endpoints.dispatch(self.path.removeprefix("/api/"), request)
+            response = self.server.endpoints.dispatch(endpoint, request)
         except CheckerError as error:
             self._send_error_json(400, str(error))
             return
@@ -103,6 +120,13 @@ class PageHandler(BaseHTTPRequestHandler):
             self._send_error_json(404, "unknown endpoint")
         else:
             self._send_json(200, response)
+
+    def _find_route(self) -> str | None:
+        """Return the request's path after the token, or ``None`` if it does not start with the token."""
+        prefix = f"/{self.server.token}/"
+        if secrets.compare_digest(self.path[: len(prefix)].encode(), prefix.encode()):
+            return "/" + self.path.removeprefix(prefix)
+        return None
 
     def _accept_origin(self) -> bool:
         """Return whether the Host and Origin headers name this server. If not, send a 403 response."""

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 def read_url(process: subprocess.Popen[str]) -> str:
     """Wait until the explorer prints its URL, and return the URL."""
     assert process.stderr
-    match = re.search(r"on (http://127\.0\.0\.1:\d+/)", process.stderr.readline())
+    match = re.search(r"on (http://127\.0\.0\.1:\d+/[0-9a-f]{32}/)", process.stderr.readline())
     assert match
     return match[1]
 
