@@ -16,19 +16,23 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.counterexample.builder import build_trace, diff_states, list_chosen, render_state
 from zabcheck.checker.counterexample.ensemble_views import EnsembleViewBuilder
 from zabcheck.checker.dsl.declarations import Instance, PropertyKind
+from zabcheck.checker.dsl.model_exceptions import tolerate_errors
 from zabcheck.checker.dsl.primitives import capture_narration
-from zabcheck.checker.errors import UsageError
+from zabcheck.checker.errors import ContractError, UsageError
 from zabcheck.checker.evaluation.evaluator import evaluate_property
+from zabcheck.checker.exploration.error_search import add_trace
 from zabcheck.checker.exploration.problem import Limits, Options, Problem, StopSearch
 from zabcheck.checker.result import format_chosen
 from zabcheck.checker.run import run_search
 from zabcheck.checker.stepping.ensemble_driver import EnsembleDriver
 from zabcheck.checker.stepping.scenario import prepare_initial_state
-from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, StepNotEnabled, Stepper, Successor
+from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, StepNotEnabled, Successor
+from zabcheck.checker.stepping.tolerant_stepper import TolerantStepper
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
+    from zabcheck.checker.diagnostics import StopCause
     from zabcheck.checker.dsl.declarations import Property
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.dsl.report_data import CopyWarning
@@ -65,15 +69,21 @@ class PathState:
     story: str = ""  # of the last step
     view: EnsembleView | None = None
     controls: tuple[Control, ...] = ()
+    errors: tuple[str, ...] = ()  # the exceptions that the model raises in this state
 
 
 @dataclass(frozen=True)
 class PathSearchResult:
-    """The names of the steps to a state that was searched for, or ``None`` and the reason why none was found."""
+    """The names of the steps to a state that was searched for, or ``None`` and the reason why none was found.
+
+    If the model raised an exception, ``reason`` describes it, and ``steps`` lead to its state if that is known.
+    """
 
     steps: tuple[str, ...] | None
     reason: str = ""
     copy_warning: CopyWarning | None = None
+    stop_cause: StopCause | None = None
+    has_raised: bool = False
 
 
 class Explorer:
@@ -89,7 +99,7 @@ class Explorer:
     ) -> None:
         """``prepare`` replaces the initial states with that of a scenario; see `Script.prepare`."""
         variants = tuple(variants)
-        self.stepper = Stepper(model, scope, properties, variants)
+        self.stepper = TolerantStepper(model, scope, properties, variants)
         self._take_step = lru_cache(_STEP_CACHE_SIZE)(self.stepper.take_step)
         if prepare:
             evaluator = self.stepper.evaluator
@@ -106,17 +116,28 @@ class Explorer:
         spec = self.model.ensemble_spec
         return spec.get_explorer_root(self._scope) % len(self.stepper.initial) if spec else 0
 
+    def describe_roots(self, limit: int) -> list[str]:
+        """Describe the first ``limit`` initial states by the values of a few fields that tell them apart."""
+        roots = [render_state(self.stepper.evaluator, root) for root in self.stepper.initial[:limit]]
+        labels: list[tuple[str, ...]] = [()] * len(roots)
+        for column in zip(*roots, strict=True):
+            longer = [(*label, " = ".join(field)) for label, field in zip(labels, column, strict=True)]
+            if len(set(longer)) > len(set(labels)):
+                labels = longer
+        return [", ".join(label) for label in labels]
+
     def describe_state(self, root: int, path: Sequence[str]) -> PathState:
         """Describe the state that ``path`` reaches from the initial state with index ``root``."""
         states, successors, stopped = self._follow_path(root, path)
         evaluator, state = self.stepper.evaluator, states[-1]
         enabled = tuple(self._describe_step(state, each) for each in self.stepper.list_successors(state))
-        view, controls = None, []
+        view, controls, errors = None, [], self.stepper.list_errors(state)
         if self._driver and self._views:
             steps = [successor.step for successor in successors[-_PICTURE_STEPS:]]
-            view = self._views.build(states[-len(steps) - 1 :], steps)[-1]
             words = {step.name: step.story or step.label for step in enabled}
-            controls = self._driver.list_controls(state, view, words)
+            with tolerate_errors("the picture", errors):
+                view = self._views.build(states[-len(steps) - 1 :], steps)[-1]
+                controls = self._driver.list_controls(state, view, words)
         return PathState(
             taken=tuple(path[: len(states) - 1]),
             stopped=stopped,
@@ -127,6 +148,7 @@ class Explorer:
             story=self._narrate(states[-2], successors[-1]) if successors else "",
             view=view,
             controls=tuple(controls),
+            errors=tuple(errors),
         )
 
     def _describe_step(self, state: State, successor: Successor) -> EnabledStep:
@@ -154,12 +176,14 @@ class Explorer:
         return not self._follow_path(root, path)[2]
 
     def run_until_idle(self, root: int, path: Sequence[str]) -> tuple[str, ...]:
-        """Return the names of the steps that the servers take by themselves after a path."""
+        """Return the names of the steps that the servers take by themselves after a path, up to an exception."""
         if self._driver is None:
             raise UsageError(
                 f"model '{self.model.name}' does not say which steps its servers take by themselves"
             )
-        return tuple(step.name for step in self._driver.run_until_idle(self._follow_path(root, path)[0][-1]))
+        run = self._driver.run_until_idle(self._follow_path(root, path)[0][-1])
+        failing = (count for count, step in enumerate(run, 1) if self.stepper.list_errors(step.state))
+        return tuple(step.name for step in run[: next(failing, len(run))])
 
     def build_trace(self, root: int, path: Sequence[str]) -> Trace:
         """Return the trace of a path, with its messages, for a diagram."""
@@ -177,11 +201,16 @@ class Explorer:
                 successors.append(self._take_step(states[-1], name))
             except (StepNotEnabled, UsageError) as reason:
                 return states, successors, f"step {number}, {name}, is not enabled: {reason}"
+            except ContractError as error:
+                return states, successors, f"step {number}, {name}, cannot be taken: {error}"
             states.append(successors[-1].state)
         return states, successors, ""
 
     def walk_randomly(self, root: int, path: Sequence[str], steps: int, seed: int) -> tuple[str, ...]:
-        """Extend a path by up to ``steps`` random steps and return their names. Stop at a dead end or a violation."""
+        """Extend a path by up to ``steps`` random steps and return their names.
+
+        Stop at a dead end, a violation or an exception.
+        """
         state, names = self._follow_path(root, path)[0][-1], []
         rng = random.Random(seed)
         for _ in range(steps):
@@ -191,7 +220,8 @@ class Explorer:
             successor = rng.choice(successors)
             names.append(successor.name)
             state = successor.state
-            if any(status.violated for status in self.stepper.evaluate_properties(state)):
+            is_violating = any(status.violated for status in self.stepper.evaluate_properties(state))
+            if is_violating or self.stepper.list_errors(state):
                 break
         return tuple(names)
 
@@ -219,10 +249,16 @@ class Explorer:
         options = Options((name,), limits, liveness=False, cache=False, on_progress=check_cancelled)
         problem = Problem(restricted, self._scope, options, coverage=False)
         problem.evaluator.initial = [self._follow_path(root, path)[0][-1]]
-        stats = run_search(problem)
+        try:
+            stats = run_search(problem)
+        except ContractError as error:
+            trace = add_trace(error, problem, run_search).trace
+            to_error = tuple(step.name for step in trace.run.steps) if trace else None
+            return PathSearchResult(to_error, str(error), has_raised=True)
         if name not in stats.hits:
             reason = str(stats.stop_reason or "no such state is reachable from here within these bounds")
-            return PathSearchResult(None, reason, stats.copy_warning)
+            cause = stats.stop_reason.cause if stats.stop_reason else None
+            return PathSearchResult(None, reason, stats.copy_warning, cause)
         _, steps = stats.hits[name].build_path()
         names = tuple(self.stepper.format_step(step.instance, step.choices) for step in steps)
         return PathSearchResult(names, copy_warning=stats.copy_warning)

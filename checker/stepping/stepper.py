@@ -20,7 +20,7 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import format_step_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
 
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
@@ -49,11 +49,12 @@ class PropertyStatus:
     holds: bool
     arguments: dict[str, str]  # of the instance that is false; for a goal, of the one that is true
     clause: str  # the reason that the property gave through because()
+    error: str = ""  # the exception that left the property without a value; see `TolerantStepper`
 
     @property
     def violated(self) -> bool:
         """True if this is a safety property and it is false."""
-        return not self.holds and self.prop.kind in SAFETY_KINDS
+        return not (self.holds or self.error) and self.prop.kind in SAFETY_KINDS
 
     def __str__(self) -> str:
         arguments = ", ".join(f"{name} = {value}" for name, value in self.arguments.items())
@@ -96,11 +97,12 @@ class Stepper:
 
     def _list_successors(self, state: State) -> tuple[Successor, ...]:
         """Return every enabled step of ``state``, in declaration order."""
-        return tuple(
-            Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
-            for instance in self.evaluator.selection.transitions
-            for choices, after in self.evaluator.successors(state, instance)
-        )
+        instances = self.evaluator.selection.transitions
+        return tuple(each for instance in instances for each in self._iterate_outcomes(state, instance))
+
+    def _iterate_outcomes(self, state: State, instance: Instance) -> Iterator[Successor]:
+        for choices, after in self.evaluator.successors(state, instance):
+            yield Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
 
     def take_step(self, state: State, name: str) -> Successor:
         """Take the step called ``name`` in ``state``.
@@ -126,11 +128,7 @@ class Stepper:
 
     def list_outcomes(self, state: State, name: str) -> list[Successor]:
         """Return the enabled steps that differ from the step ``name`` at most in their choices."""
-        return [
-            Successor(PathStep(instance, choices), after, self.format_step(instance, choices))
-            for instance in self.resolve_step(name)
-            for choices, after in self.evaluator.successors(state, instance)
-        ]
+        return [each for instance in self.resolve_step(name) for each in self._iterate_outcomes(state, instance)]
 
     def resolve_step(self, name: str) -> list[Instance]:
         """Return the instances that a step name may denote; raise `UsageError` if there are none in this scope."""

@@ -236,19 +236,18 @@
     selectRow(current);
   }
 
-  // Selects a row and scrolls it into view.
+  // Selects a row and scrolls its pane to it. With `focus`, the row gets the focus, and the page scrolls to it too.
   function goToRow(number, focus) {
+    if (focus) queryOne(".run details").open = true;
     selectRow(number);
-    const target = steps[number - 1];
-    if (!target) {
-      queryOne(".time").scrollTop = 0;
-      return;
-    }
-    const pane = queryOne(".time"),
-      top = target.parentElement.offsetTop;
+    const target = steps[number - 1],
+      pane = queryOne(".time"),
+      top = target?.parentElement.offsetTop ?? 0;
     if (top < pane.scrollTop + 40) pane.scrollTop = top - 60;
     else if (top + 70 > pane.scrollTop + pane.clientHeight) pane.scrollTop = top - pane.clientHeight + 110;
-    if (focus) target.focus({ preventScroll: true });
+    if (!focus) return;
+    target?.focus({ preventScroll: true });
+    (target ?? queryOne(".corner")).scrollIntoView({ block: "nearest" });
   }
 
   const findNextRow = () => visible.find((number) => number > current) ?? current;
@@ -308,24 +307,8 @@
     unfoldedRanges.clear();
     applyFilters();
   });
-  queryOne("#fields")?.append(
-    ...diagram.initial.map(([field]) => {
-      const option = createElement("option");
-      option.value = field;
-      return option;
-    }),
-  );
-  watchInput?.addEventListener("change", () => {
-    watchInput.setCustomValidity("");
-    try {
-      if (watchInput.value.trim()) watchColumns.watch(watchInput.value.trim());
-    } catch (error) {
-      watchInput.setCustomValidity(error.message);
-    }
-    if (!watchInput.reportValidity()) return;
-    watchInput.value = "";
-    applyFilters();
-  });
+  queryOne("#fields")?.append(...watchColumns.createOptions());
+  if (watchInput) bindWatchInput(watchInput, watchColumns, applyFilters);
   queryOne(".run details").addEventListener("toggle", () => goToRow(current));
   applyFilters();
   goToRow(diagram.begin);

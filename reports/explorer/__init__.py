@@ -11,13 +11,17 @@ from __future__ import annotations
 from importlib.resources import files
 
 from zabcheck.reports.diagram import ensemble_svg
-from zabcheck.reports.diagram.page import FRAME_STYLE, LINE_BREAKS_SCRIPT, PLAYER_SCRIPT, TEMPLATES
+from zabcheck.reports.diagram.page import FRAME_STYLE, TEMPLATES
 from zabcheck.reports.diagram.svg import STYLE
 
 _SCRIPTS = {
-    "model": ("common.js", "summary.js", "trace.js", "ensemble.js", "model.js"),
+    "model": (
+        *("common.js", "summary.js", "cursor.js", "search.js", "bookmarks.js"),
+        *("trace.js", "ensemble.js", "model.js"),
+    ),
     "recording": ("common.js", "summary.js", "recording.js"),
 }
+_REPORT_SCRIPTS = ("line_breaks.js", "player.js", "expression.js", "watch_columns.js")
 _MEDIA_TYPES = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
 
 
@@ -25,13 +29,10 @@ def load_page_files(page: str) -> dict[str, tuple[str, bytes]]:
     """Return the media type and content of each URL path of ``page``, which is ``model`` or ``recording``."""
     scripts = _SCRIPTS[page]
     contents = {name: _read_resource(name) for name in (*scripts, "explorer.css")}
-    contents |= {
-        "diagram.css": FRAME_STYLE + STYLE + ensemble_svg.STYLE,
-        "line_breaks.js": LINE_BREAKS_SCRIPT,
-        "player.js": PLAYER_SCRIPT,
-    }
+    contents |= {name: _read_resource(name, "zabcheck.reports.diagram") for name in _REPORT_SCRIPTS}
+    contents["diagram.css"] = FRAME_STYLE + STYLE + ensemble_svg.STYLE
     contents[""] = TEMPLATES.get_template(f"{page}.html").render(
-        page=page, scripts=("line_breaks.js", "player.js", *scripts)
+        page=page, scripts=(*_REPORT_SCRIPTS, *scripts)
     )
     return {
         f"/{name}": (f"{_MEDIA_TYPES[name.rpartition('.')[2] or 'html']}; charset=utf-8", content.encode())
@@ -39,5 +40,5 @@ def load_page_files(page: str) -> dict[str, tuple[str, bytes]]:
     }
 
 
-def _read_resource(name: str) -> str:
-    return files(__name__).joinpath(name).read_text(encoding="utf-8")
+def _read_resource(name: str, package: str = __name__) -> str:
+    return files(package).joinpath(name).read_text(encoding="utf-8")

@@ -10,16 +10,23 @@ function createElement(tag, text = "", classes = "") {
   return element;
 }
 
-async function callApi(endpoint, body) {
-  const response = await fetch(`api/${endpoint}`, {
-    method: "POST",
-    headers: { "Content-Type": "application/json" },
-    body: JSON.stringify(body),
-  });
-  const result = await response.json();
+// Calls an endpoint, below the page's URL because that has the token. Throws an Error with a message for the user.
+async function callApi(endpoint, body, signal) {
+  const headers = { "Content-Type": "application/json" };
+  let response, result;
+  try {
+    response = await fetch(`api/${endpoint}`, { method: "POST", headers, body: JSON.stringify(body), signal });
+    result = await response.json();
+  } catch {
+    throw new Error("The explorer has stopped. Run `zabcheck explore` again, and open the URL that it prints.");
+  }
+  const isModelEdited = response.status === 409;
+  if (isModelEdited) document.body.classList.add("outdated");
   if (result.error) throw new Error(result.error);
   return result;
 }
+
+const isOutdated = () => document.body.classList.contains("outdated");
 
 function setStatus(message, isError = false) {
   byId("status").textContent = message;
@@ -94,7 +101,7 @@ function bindActions(keyActions, buttonActions) {
   addEventListener("keydown", (event) => {
     const isTyping = /^(INPUT|SELECT|TEXTAREA)$/.test(event.target.tagName);
     if (event.key === "Escape" && isTyping) event.target.blur();
-    if (isTyping || event.ctrlKey || event.altKey || event.metaKey || !actions[event.key]) return;
+    if (isTyping || event.ctrlKey || event.altKey || event.metaKey || !actions[event.key] || isOutdated()) return;
     event.preventDefault();
     actions[event.key]();
   });

@@ -5,25 +5,23 @@ const QUICK_STEP_MILLISECONDS = 90;
 
 // The player's moves replace the history entry, so that the browser's Back button undoes a whole run.
 const player = createPlayer((position) => {
-  history.replaceState(null, "", formatHash({ ...cursor, position }));
-  renderLocation();
+  cancelSearch();
+  show({ ...cursor, position }, { replacesHistory: true });
 });
 
+// Shows `target`, and plays the rest of its path.
 function playQuickly(target) {
-  cursor = target;
-  history.pushState(null, "", formatHash(target));
-  player.play(target.position + 1, QUICK_STEP_MILLISECONDS);
-}
-
-// Returns the number of steps at the start of the path that are those of the walkthrough.
-function countScriptedSteps() {
-  const count = about.start.path.findIndex((name, i) => name !== cursor.path[i]);
-  return count < 0 ? about.start.path.length : count;
+  const onShown = () => {
+    setSearch(null);
+    if (target.position < target.path.length) player.play(target.position + 1, QUICK_STEP_MILLISECONDS);
+  };
+  return show(target, { onShown });
 }
 
 function getCaption() {
   if (!about.captions.length) return "";
-  return cursor.position <= countScriptedSteps() ? about.captions[cursor.position] : "You have left the walkthrough.";
+  const isScripted = cursor.position <= findLastSharedPosition();
+  return isScripted ? about.captions[cursor.position] : "You have left the walkthrough.";
 }
 
 // Moves the focus to the control that has replaced `old`: a button with its label, or the next message to its server.
@@ -38,11 +36,9 @@ function restoreFocus(old) {
 
 function renderEnsemble() {
   const section = byId("ensemble");
+  if (section.hidden === Boolean(state.ensemble)) byId("state-part").open = section.hidden = !state.ensemble;
   if (!state.ensemble) return;
-  if (section.hidden) byId("state-part").open = section.hidden = false;
   const focused = document.activeElement.closest("[data-step]");
-  const isScripted = countScriptedSteps() === Math.max(cursor.path.length, about.start.path.length);
-  byId("resume").hidden = !about.captions.length || isScripted;
   section.querySelector(".caption").classList.toggle("reserved", about.captions.length > 0);
   player.update({
     position: cursor.position,
@@ -64,18 +60,17 @@ function repeatGuarantees() {
   byId("guarantees").hidden = !lines.length || lines[0].getBoundingClientRect().top >= barBottom;
 }
 
+let clickedStep = "";
+
 function takeClickedStep(event) {
   const control = event.target.closest("[data-step]");
   if (!control || (event.type === "keydown" && !["Enter", " "].includes(event.key))) return;
   event.preventDefault();
-  // The second half of a double click must not hit the button that has taken the first one's place.
-  const isReplacement = control.matches(".button") && control.dataset.step !== cursor.path[cursor.position - 1];
-  if (!(event.detail > 1 && isReplacement)) takeStep(control.dataset.step);
+  // Quick clicks may repeat a step, such as a write, but must not hit the control that has taken its place.
+  const isRepetition = event.detail > 1;
+  if (!isRepetition) clickedStep = control.dataset.step;
+  if (control.dataset.step === clickedStep) takeStep(clickedStep, isRepetition);
 }
 
 for (const type of ["click", "keydown"]) byId("ensemble").addEventListener(type, takeClickedStep);
-byId("resume").addEventListener("click", () =>
-  navigate({ ...about.start, position: Math.min(cursor.position, countScriptedSteps()) }),
-);
 addEventListener("scroll", repeatGuarantees);
-addEventListener("popstate", player.pause);

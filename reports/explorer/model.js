@@ -1,66 +1,12 @@
-// The model page. The URL hash holds the cursor, so that links can be shared and the browser's history works:
-//   #<position>[.<initial state index>]:<step name>/<step name>/...
-// The path may extend beyond the position; those steps are the ones that "Forward" takes.
+// The model page: the current state, its enabled steps and its properties.
 "use strict";
 
 let about = null; // the response of /api/about
-let cursor = { root: 0, position: 0, path: [] };
-let state = null; // the response of /api/place for the cursor
-
-// -- Navigation --
-
-function formatHash(target) {
-  const root = target.root ? `.${target.root}` : "";
-  return `#${target.position}${root}:${target.path.map(encodeURIComponent).join("/")}`;
-}
-
-function parseHash(hash) {
-  const match = /^#(\d+)(?:\.(\d+))?:(.*)$/.exec(hash);
-  if (!match) return null;
-  try {
-    const path = match[3] ? match[3].split("/").map(decodeURIComponent) : [];
-    return { root: Number(match[2] || 0), position: Math.min(Number(match[1]), path.length), path };
-  } catch {
-    return null;
-  }
-}
-
-function navigate(target) {
-  player.pause();
-  cursor = target; // so that a quick second click continues from here
-  navigateToHash(formatHash(target), renderLocation);
-}
-
-const goToPosition = (position) =>
-  navigate({ ...cursor, position: Math.max(0, Math.min(position, cursor.path.length)) });
-const getPathPrefix = () => cursor.path.slice(0, cursor.position);
-
-// Takes a step from the current state. The rest of the path is kept only if it starts with that step.
-function takeStep(name) {
-  if (cursor.path[cursor.position] === name) goToPosition(cursor.position + 1);
-  else navigate({ root: cursor.root, position: cursor.position + 1, path: [...getPathPrefix(), name] });
-}
-
-async function renderLocation() {
-  cursor = parseHash(location.hash) || { root: 0, position: 0, path: about.start.path, ...about.start };
-  const request = () => callApi("place", { root: cursor.root, path: getPathPrefix() });
-  await renderLatest("place", request, (response) => {
-    if (response.stopped) {
-      cursor = { ...cursor, position: response.taken.length, path: response.taken };
-      history.replaceState(null, "", formatHash(cursor));
-    }
-    state = response;
-    render();
-    setStatus(response.stopped, Boolean(response.stopped));
-  });
-}
-
-// -- Rendering --
 
 function render() {
   byId("position").textContent = `step ${cursor.position} of ${cursor.path.length}`;
-  highlightSummaryEvent(cursor.position);
   enableNavigation(cursor.position > 0, cursor.position < cursor.path.length);
+  renderBranch();
   renderEnsemble();
   renderTrace();
   renderEnabledSteps();
@@ -68,6 +14,30 @@ function render() {
   renderNotation();
   renderProperties();
   renderBookmarks();
+  offerViolatedProperty();
+}
+
+// Says where the trace leaves the one that the page opened, and marks the events of the summary that it lacks.
+function renderBranch() {
+  const shared = findLastSharedPosition(),
+    where = shared > 0 ? `after step ${shared}` : "at its initial state";
+  byId("branch").hidden = isOnOpenedTrace() || !(about.story || about.start.path.length);
+  byId("branch-text").textContent = `You have left the ${about.kind} ${where}.`;
+  highlightSummaryEvent(cursor.position <= shared ? cursor.position : -1);
+  for (const link of byId("story").querySelectorAll("a"))
+    link.closest("li, p").classList.toggle("absent", parseHash(link.hash)?.position > shared);
+  byId("cycle")?.classList.toggle("absent", !isOnOpenedTrace());
+}
+
+// Replaces the items of a list of buttons. The focus stays on the button with the same value, or else at its place.
+function replaceButtons(list, items) {
+  const focused = document.activeElement,
+    index = [...list.querySelectorAll("button")].indexOf(focused);
+  list.replaceChildren(...items);
+  if (index < 0) return;
+  const buttons = [...list.querySelectorAll("button")];
+  const successor = buttons.find(({ value }) => value === focused.value) ?? buttons[index] ?? buttons.at(-1);
+  (successor ?? list).focus({ preventScroll: true });
 }
 
 function summarizeChanges(changes) {
@@ -79,7 +49,7 @@ function summarizeChanges(changes) {
   return changes.length > 3 ? `${preview} · ${changes.length - 3}\u00a0more` : preview;
 }
 
-const truncate = (text) => (text.length > 60 ? `${text.slice(0, 59)}…` : text);
+const truncate = (text, length = 60) => (text.length > length ? `${text.slice(0, length - 1)}…` : text);
 
 function renderEnabledSteps() {
   const filterText = byId("filter").value.toLowerCase();
@@ -91,17 +61,20 @@ function renderEnabledSteps() {
       step.story ? createElement("span", step.story, "story") : createElement("span", step.label, "name"),
       createElement("span", step.story && state.ensemble ? step.label : summarizeChanges(step.changes), "effect"),
     );
-    button.addEventListener("click", () => takeStep(step.name));
+    button.value = step.name;
+    // The second half of a double click must not hit the step that has taken the first one's place.
+    button.addEventListener("click", (event) => event.detail > 1 || takeStep(step.name));
     return createListItem(button);
   });
-  if (!items.length) {
-    items.push(
-      createElement("li", state.enabled.length ? "No step matches the filter." : "This state is terminal."),
-    );
-  }
-  byId("steps").replaceChildren(...items);
+  if (!items.length) items.push(createElement("li", explainEmptySteps()));
+  replaceButtons(byId("steps"), items);
   scrollToCurrent(byId("steps"), ".next");
   byId("steps-title").textContent = `Enabled steps (${state.enabled.length})`;
+}
+
+function explainEmptySteps() {
+  if (state.enabled.length) return "No step matches the filter.";
+  return state.errors.length ? "No step can be taken." : "This state is terminal.";
 }
 
 // Returns the map entry that a field belongs to: "servers[s1]" for "servers[s1].peers[s2].ack", "" for other fields.
@@ -156,16 +129,16 @@ function createEmptyRow() {
   return row;
 }
 
+function createDefinition([code, meaning]) {
+  const entry = createElement("div"),
+    term = createElement("dt");
+  term.append(createElement("code", code));
+  entry.append(term, " ", createElement("dd", meaning));
+  return entry;
+}
+
 function renderNotation() {
-  byId("notation").replaceChildren(
-    ...state.notation.map(([example, meaning]) => {
-      const entry = createElement("div"),
-        term = createElement("dt");
-      term.append(createElement("code", example));
-      entry.append(term, " ", createElement("dd", meaning));
-      return entry;
-    }),
-  );
+  byId("notation").replaceChildren(...state.notation.map(createDefinition));
 }
 
 function renderProperties() {
@@ -178,10 +151,12 @@ function renderProperties() {
           property.said.slice(about.properties[property.name].label.length),
         ),
       ),
+    ...state.errors.map((error) => createListItem(createElement("strong", "Exception in this state: "), error)),
   );
   byId("properties").replaceChildren(
     ...state.properties.map((property) => {
       const { label, kind, sentence, demand } = about.properties[property.name];
+      if (property.error) return createPropertyItem(label, "error", "violated", kind, property.error);
       const classes = property.violated ? "violated" : property.holds ? "true" : "open";
       const verdict = demand ? (property.holds ? "ok" : "violated") : String(property.holds);
       return createPropertyItem(label, verdict, classes, kind, property.said || sentence);
@@ -189,134 +164,78 @@ function renderProperties() {
   );
 }
 
-// -- Bookmarks, stored in localStorage --
+// -- Setting up --
 
-const getStorageKey = () => `zabcheck:${about.title}`;
+function renderBounds() {
+  byId("question").textContent = about.title;
+  byId("bounds").replaceChildren(...Object.entries(about.bounds).map(createDefinition));
+  byId("search-bounds").hidden = !about.search_bounds.length;
+  byId("search-bounds").lastElementChild.textContent = about.search_bounds.join(" ");
+}
 
-function loadBookmarks() {
+function describeCycle() {
+  const first = about.cycle_from + 1,
+    last = about.start.path.length;
+  if (first > last) return `The system can stay in ${last ? `the state after step ${last}` : "its initial state"} forever.`;
+  return first === last ? `Step ${last} repeats forever.` : `Steps ${first} to ${last} repeat forever.`;
+}
+
+function renderOpenedTrace() {
+  renderSummary(about.story, (position) => formatHash({ ...about.start, position }));
+  byId("story").classList.toggle("doubted", about.doubted);
+  byId("story").classList.toggle("witness", about.kind === "witness");
+  byId("resume").textContent = `Return to the ${about.kind}`;
+  if (about.cycle_from === null) return;
+  const line = createElement("p", describeCycle());
+  line.id = "cycle";
+  byId("story").firstElementChild.after(line);
+}
+
+function returnToOpenedTrace() {
+  navigate({ ...about.start, position: Math.max(0, Math.min(cursor.position, findLastSharedPosition())) });
+  byId("run").focus({ preventScroll: true }); // the button disappears
+}
+
+// The user may return from editing the model, and must not go on reading the old one's results.
+async function checkModelIsCurrent() {
+  const wasOutdated = isOutdated();
   try {
-    return JSON.parse(localStorage.getItem(getStorageKey())) || [];
-  } catch {
-    return [];
-  }
-}
-
-function saveBookmarks(bookmarks) {
-  localStorage.setItem(getStorageKey(), JSON.stringify(bookmarks));
-  renderBookmarks();
-}
-
-function addBookmark() {
-  const name = cursor.position ? `${cursor.position}: ${cursor.path[cursor.position - 1]}` : "initial state";
-  saveBookmarks([
-    ...loadBookmarks().filter((bookmark) => bookmark.hash !== formatHash(cursor)),
-    { name, hash: formatHash(cursor) },
-  ]);
-  setStatus("Bookmark added.");
-}
-
-function renderBookmarks() {
-  const bookmarks = loadBookmarks();
-  byId("marks-part").hidden = !bookmarks.length;
-  byId("marks").replaceChildren(
-    ...bookmarks
-      .filter((bookmark) => parseHash(bookmark.hash))
-      .map((bookmark) => {
-        const link = createElement("a", bookmark.name);
-        link.href = bookmark.hash;
-        const remove = createElement("button", "×");
-        remove.setAttribute("aria-label", `Remove bookmark ${bookmark.name}`);
-        remove.addEventListener("click", () =>
-          saveBookmarks(loadBookmarks().filter((other) => other.hash !== bookmark.hash)),
-        );
-        return createListItem(link, remove);
-      }),
-  );
-}
-
-// -- Random walks and searches --
-
-const NO_STEPS = {
-  seek: "The current state matches the target.",
-  wander: "No step is enabled.",
-  idle: "The servers are idle.",
-};
-
-// Requests steps from `endpoint` that continue from the current state, and moves to their end.
-async function extendPath(endpoint, body, busyMessage) {
-  const root = cursor.root,
-    path = getPathPrefix();
-  player.pause();
-  document.body.setAttribute("aria-busy", "true");
-  setStatus(busyMessage);
-  try {
-    const result = await callApi(endpoint, { root, path, ...body });
-    if (result.assumptions) {
-      byId("assumptions").textContent = `Warning: ${result.assumptions.join(" ")}`;
-      byId("assumptions").hidden = false;
-    }
-    if (!result.steps) setStatus(result.reason, true);
-    else if (!result.steps.length) setStatus(NO_STEPS[endpoint]);
-    else if (endpoint === "idle") playQuickly({ root, position: path.length, path: [...path, ...result.steps] });
-    else navigate({ root, position: path.length + result.steps.length, path: [...path, ...result.steps] });
+    await callApi("place", { root: 0, path: [] });
+    if (wasOutdated) location.reload();
   } catch (error) {
     setStatus(error.message, true);
-  } finally {
-    document.body.removeAttribute("aria-busy");
   }
 }
 
-const walkRandomly = () =>
-  extendPath(
-    "wander",
-    { steps: Math.max(1, Number(byId("count").value) || 1), seed: Math.floor(Math.random() * 2 ** 31) },
-    "Taking random steps…",
-  );
-const runUntilIdle = () => state?.ensemble && extendPath("idle", {}, "");
-const searchForProperty = () => extendPath("seek", { property: byId("goal").value }, "Searching…");
-
 const keyActions = {
-  ArrowLeft: () => goToPosition(cursor.position - 1),
-  ArrowRight: () => goToPosition(cursor.position + 1),
+  ArrowLeft: () => moveBy(-1),
+  ArrowRight: () => moveBy(1),
   Home: () => goToPosition(0),
-  End: () => goToPosition(cursor.path.length),
+  End: () => goToPosition(Infinity),
+  Escape: cancelSearch,
   r: walkRandomly,
   i: runUntilIdle,
-  b: addBookmark,
+  b: () => afterLoading(addBookmark),
 };
 
-// Returns the search targets of one kind: safety properties to violate, or other predicates to satisfy.
-function createPropertyOptions(isSafety, label) {
-  const group = createElement("optgroup");
-  group.label = label;
-  group.append(
-    ...Object.keys(about.properties)
-      .filter((name) => about.properties[name].demand === isSafety)
-      .map((name) => {
-        const { label } = about.properties[name];
-        const option = createElement("option", isSafety ? `${label} is violated` : label);
-        option.value = name;
-        return option;
-      }),
-  );
-  return group;
-}
-
+addEventListener("focus", checkModelIsCurrent);
 initializePage((description) => {
   about = description;
+  cursor = about.start;
   setTitle(about.model);
   byId("about").textContent = about.sentence;
-  byId("question").textContent = about.title;
-  renderSummary(about.story, (position) => formatHash({ ...about.start, position }));
-  byId("goal").replaceChildren(
-    createPropertyOptions(false, "Reach a goal"),
-    createPropertyOptions(true, "Violate a property"),
-  );
+  byId("count").max = about.limits.random;
+  renderBounds();
+  renderOpenedTrace();
+  setUpTargets();
+  setUpTrace();
   bindActions(keyActions, {
     wander: walkRandomly,
     idle: runUntilIdle,
     seek: searchForProperty,
-    mark: addBookmark,
+    cancel: cancelSearch,
+    resume: returnToOpenedTrace,
+    mark: keyActions.b,
     root: keyActions.Home,
   });
   byId("filter").addEventListener("input", () => state && renderEnabledSteps());

@@ -12,7 +12,7 @@ import pytest
 
 from tests.model import two_phase_commit
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import ModelEndpoints
+from zabcheck.explorer.model_endpoints import ModelEndpoints, OpenedTrace
 from zabcheck.explorer.server import PageServer
 
 if TYPE_CHECKING:
@@ -36,7 +36,8 @@ COUNTEREXAMPLE = (
 def serve_model(
     model: Model[Any], start: tuple[str, ...] = (), variants: tuple[str, ...] = ()
 ) -> AbstractContextManager[PageServer]:
-    return serve(ModelEndpoints(Explorer(model, model.scope(), variants=variants), model.name, start))
+    explorer = Explorer(model, model.scope(), variants=variants)
+    return serve(ModelEndpoints(explorer, model.name, OpenedTrace(start)))
 
 
 @contextmanager
@@ -92,3 +93,8 @@ def call_api(server: PageServer, endpoint: str, **request: Any) -> tuple[int, An
 def wait_for_position(tab: Tab, text: str) -> None:
     """Wait until the page's position indicator shows ``text``."""
     tab.wait_for_function("text => document.getElementById('position').textContent === text", arg=text)
+
+
+def wait_for_status(tab: Tab, text: str) -> None:
+    """Wait until the page's message contains ``text``."""
+    tab.locator("#status", has_text=text).wait_for()

@@ -19,7 +19,7 @@ from zabcheck.checker import native_available
 from zabcheck.checker.stepping.explorer import Explorer
 from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.main import main
-from zabcheck.explorer.model_endpoints import ModelEndpoints
+from zabcheck.explorer.model_endpoints import ModelEndpoints, OpenedTrace
 from zabcheck.model import models
 
 if TYPE_CHECKING:
@@ -71,7 +71,8 @@ def test_counterexample_is_readable(page: Page, tmp_path: Path) -> None:
 def test_random_trace_shows_all_lanes(page: Page, name: str, scope: dict[str, object]) -> None:
     model = models()[name]
     explorer = Explorer(model, model.scope(**scope))
-    with serve(ModelEndpoints(explorer, name, explorer.walk_randomly(0, (), 40, seed=1))) as server:
+    trace = OpenedTrace(explorer.walk_randomly(0, (), 40, seed=1))
+    with serve(ModelEndpoints(explorer, name, trace)) as server:
         tab = open_explorer(page, server)
         assert len(list_visible_lanes(tab)) == tab.locator("#heads .title").count() > 1
         assert find_layout_problems(tab) == {}

@@ -12,7 +12,7 @@ from tests.model import two_phase_commit
 from zabcheck.checker import Model, because, require
 from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import ModelEndpoints
+from zabcheck.explorer.model_endpoints import ModelEndpoints, OpenedTrace
 from zabcheck.model import models
 from zabcheck.reports.explorer.summary import serialize_violation_summary
 from zabcheck.reports.text.sanitize import replace_controls
@@ -53,7 +53,7 @@ def test_summary_describes_violation_and_links_to_root_cause(page: Page) -> None
     )
     lifecycle = Lifecycle("", ("tm",), events, turning_point=4, reason="nobody asked rm2")
     summary = serialize_violation_summary("it <b>can</b> disagree", lifecycle)
-    with serve(ModelEndpoints(explorer, "", COUNTEREXAMPLE, story=summary)) as server:
+    with serve(ModelEndpoints(explorer, "", OpenedTrace(COUNTEREXAMPLE, summary))) as server:
         tab = open_explorer(page, server)
         assert tab.inner_text("#story .wrong") == "it <b>can</b> disagree"
         assert "nobody asked rm2" in tab.inner_text("#story .mistake")
@@ -151,7 +151,7 @@ def test_bookmark_can_be_added_followed_and_removed(page: Page, server: PageServ
     tab = open_explorer(page, server, "#2:prepare(rm1)/prepare(rm2)")
     wait_for_position(tab, "step 2 of 2")
     tab.keyboard.press("b")
-    assert tab.inner_text("#marks a") == "2: prepare(rm2)"
+    assert tab.inner_text("#marks a") == "Step 2: prepare (rm2)"
     tab.click("#first")
     wait_for_position(tab, "step 0 of 2")
     tab.click("#marks a")
@@ -220,5 +220,5 @@ def test_markup_in_names_is_shown_as_text(page: Page) -> None:
         tab.reload()
         wait_for_position(tab, "step 1 of 1")
         assert tab.title().startswith("<script>")
-        assert tab.locator("script").count() == 7
+        assert tab.locator("script").count() == 12
         assert tab.locator("img").count() == 0

@@ -22,9 +22,14 @@ class Endpoints:
         self._handlers = handlers
         self._lock = threading.Lock()  # model functions can be bound to only one engine at a time
         self.closing = threading.Event()  # set on shutdown, to cancel a long search
+        self._is_abandoned: Callable[[], bool] = bool
 
-    def dispatch(self, endpoint: str, request: dict[str, Any]) -> dict[str, Any] | None:
+    def dispatch(
+        self, endpoint: str, request: dict[str, Any], is_abandoned: Callable[[], bool] = bool
+    ) -> dict[str, Any] | None:
         """Return the response of ``endpoint`` to ``request``, or ``None`` if there is no such endpoint.
+
+        ``is_abandoned`` tells whether the client has stopped waiting for the response.
 
         Raises:
             CheckerError: the request is invalid, or the model broke its contract.
@@ -32,7 +37,15 @@ class Endpoints:
         if endpoint not in self._handlers:
             return None
         with self._lock:
-            return self._handlers[endpoint](request)
+            self._is_abandoned = is_abandoned
+            return self._run(self._handlers[endpoint], request)
+
+    def _run(self, handler: Handler, request: dict[str, Any]) -> dict[str, Any]:
+        return handler(request)
+
+    def is_cancelled(self) -> bool:
+        """Return whether the response to the current request is no longer needed."""
+        return self.closing.is_set() or self._is_abandoned()
 
 
 def require_int(request: dict[str, Any], key: str, maximum: int) -> int:

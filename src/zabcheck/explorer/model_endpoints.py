@@ -6,11 +6,15 @@ the names of the steps from there.
 
 from __future__ import annotations
 
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.diagnostics import StopCause
+from zabcheck.checker.dsl.scope import format_flags, list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS
 from zabcheck.explorer.endpoints import Endpoints, require_int
+from zabcheck.explorer.source_watch import SourceWatch
 from zabcheck.reports import json_keys
 from zabcheck.reports.diagram.ensemble_svg import EnsemblePicture
 from zabcheck.reports.diagram.from_trace import build_trace_diagram
@@ -25,11 +29,25 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import FieldChange, PropertyLabels
     from zabcheck.checker.stepping.explorer import Explorer, PathSearchResult
     from zabcheck.checker.stepping.stepper import PropertyStatus
+    from zabcheck.explorer.endpoints import Handler
 
 # Limits per request.
 _MAX_RANDOM_STEPS = 1_000
 _MAX_PATH_LENGTH = 100_000
 _MAX_DIAGRAM_STEPS = 1_000
+_MAX_DESCRIBED_ROOTS = 1_000
+
+
+@dataclass(frozen=True)
+class OpenedTrace:
+    """The trace at which the page opens, and what is known about it."""
+
+    path: tuple[str, ...] = ()
+    summary: dict[str, Any] | None = None
+    kind: str = "trace"  # what the page calls it, such as "counterexample"
+    captions: Sequence[str] = ()  # of a walkthrough: the explanation of each state
+    cycle_from: int | None = None  # of a liveness counterexample: the number of steps before its cycle
+    is_doubted: bool = False  # whether the summary says that the model does not confirm a stored result
 
 
 class ModelEndpoints(Endpoints):
@@ -41,25 +59,25 @@ class ModelEndpoints(Endpoints):
         self,
         explorer: Explorer,
         title: str,
-        start: tuple[str, ...] = (),
+        trace: OpenedTrace | None = None,
         root: int = 0,
         seconds: float = 10.0,
-        story: dict[str, Any] | None = None,
         *,
-        captions: Sequence[str] = (),
+        target: str = "",
         bounded: Explorer | None = None,
+        sources: SourceWatch | None = None,
     ) -> None:
         """Create the endpoints.
 
         Args:
             explorer: the model and its scope.
             title: the query.
-            start: the steps of the trace to open.
+            trace: the trace to open.
             root: the index of that trace's initial state.
             seconds: the timeout of a search.
-            story: the summary of that trace.
-            captions: the explanation of each state of that trace, if it is a walkthrough.
+            target: the property that the page first offers to search for.
             bounded: the model with smaller bounds, in which a search runs first.
+            sources: the modules as they were when the model was loaded; by default, as they are now.
         """
         super().__init__(
             about=self._describe_model,
@@ -71,23 +89,41 @@ class ModelEndpoints(Endpoints):
         )
         self._explorer = explorer
         self._title = title
-        self._start = {"root": root, "position": 0, "path": list(start)}
+        self._trace, self._root = trace or OpenedTrace(), root
         self._search_seconds = seconds
-        self._summary = story
-        self._captions = captions
+        self._target = target
         self._bounded = bounded
+        self._sources = sources or SourceWatch()
+
+    def _run(self, handler: Handler, request: dict[str, Any]) -> dict[str, Any]:
+        """Answer only while the files are those of the loaded model. They may change during a search too."""
+        self._sources.require_unchanged()
+        try:
+            return handler(request)
+        finally:
+            self._sources.require_unchanged()
 
     def _describe_model(self, _: dict[str, Any]) -> dict[str, Any]:
-        """Return the model's transitions and properties, and the trace to open first."""
-        model, stepper = self._explorer.model, self._explorer.stepper
+        """Return the model's bounds, transitions and properties, and the trace to open first."""
+        model, stepper, trace = self._explorer.model, self._explorer.stepper, self._trace
+        bounds = _list_bounds(self._explorer)
+        searched = _list_bounds(self._bounded) if self._bounded else bounds
         return {
             "model": model.name,
             "title": self._title,
             "sentence": model.sentence,
+            "bounds": bounds,
+            "search_bounds": [flag for flag in searched if flag not in bounds],
+            "limits": {"random": _MAX_RANDOM_STEPS, "diagram": _MAX_DIAGRAM_STEPS},
             "roots": len(stepper.initial),
-            "start": self._start,
-            "story": self._summary,
-            "captions": list(map(sanitize_line, self._captions)),
+            "root_labels": list(map(sanitize_line, self._explorer.describe_roots(_MAX_DESCRIBED_ROOTS))),
+            "start": {"root": self._root, "position": 0, "path": list(trace.path)},
+            "story": trace.summary,
+            "kind": trace.kind,
+            "doubted": trace.is_doubted,
+            "cycle_from": trace.cycle_from,
+            "captions": list(map(sanitize_line, trace.captions)),
+            "target": model.property_name(self._target),
             "transitions": {
                 transition.name: transition.sentence for transition in model.transitions.values()
             },
@@ -125,18 +161,27 @@ class ModelEndpoints(Endpoints):
                 for step in state.enabled
             ],
             "properties": [_serialize_evaluation(status, labels) for status in state.statuses],
+            "errors": list(map(sanitize_line, state.errors)),
         }
 
     def _render_diagram(self, request: dict[str, Any]) -> dict[str, Any]:
-        """Return the sequence diagram of the requested path, and its lane header, as SVG."""
+        """Return the sequence diagram of the requested path, and its lane header as SVG, and the data for watches."""
         root, path = _parse_path(request)
         if len(path) > _MAX_DIAGRAM_STEPS:
             raise UsageError(f"cannot draw a trace of more than {_MAX_DIAGRAM_STEPS:,} steps")
-        diagram = build_trace_diagram(self._explorer.build_trace(root, path), conclusion="trace")
+        trace = self._explorer.build_trace(root, path)
+        if (root, tuple(path)) == (self._root, self._trace.path):
+            trace = replace(trace, cycle_from=self._trace.cycle_from)
+        diagram = build_trace_diagram(trace, conclusion="trace")
         return {
             "picture": render_sequence_svg(diagram, standalone=False, style=False),
             "heads": render_lane_header_svg(diagram),
             "stories": [row.description for row in diagram.rows],
+            "initial": diagram.initial,
+            "rows": [
+                {"changes": [{"field": change.field, "after": change.after} for change in row.changes]}
+                for row in diagram.rows
+            ],
         }
 
     def _walk_randomly(self, request: dict[str, Any]) -> dict[str, Any]:
@@ -154,24 +199,40 @@ class ModelEndpoints(Endpoints):
         if not isinstance(name, str):
             raise UsageError("'property' must be a property name")
         root, path = _parse_path(request)
-        query, bounded = (root, path, name, self._search_seconds, self.closing.is_set), self._bounded
-        context = ""
+        query, bounded = (root, path, name, self._search_seconds, self.is_cancelled), self._bounded
+        results = []
         # Every further fault that the bounds allow multiplies the states of a search.
         if bounded and bounded.can_follow(root, path):
-            result = bounded.find_shortest_path(*query)
+            results.append(result := bounded.find_shortest_path(*query))
             if result.steps is None:
-                context = f"{result.reason}; with more writes and faults: "
-            elif self._explorer.can_follow(root, [*path, *result.steps]):
-                return _serialize_search(result)
-        return _serialize_search(self._explorer.find_shortest_path(*query), context)
+                is_final = result.has_raised or self.is_cancelled()
+            else:
+                is_final = self._explorer.can_follow(root, [*path, *result.steps])
+            if is_final:
+                return _serialize_search(results)
+        return _serialize_search([*results, self._explorer.find_shortest_path(*query)])
 
 
-def _serialize_search(result: PathSearchResult, context: str = "") -> dict[str, Any]:
-    """Return the response to a search. ``context`` precedes the reason why it found no path."""
-    warning = {"assumptions": [str(result.copy_warning)]} if result.copy_warning else {}
-    if result.steps is None:
-        return {"steps": None, "reason": context + result.reason} | warning
-    return {"steps": list(result.steps), "reason": ""} | warning
+def _serialize_search(results: Sequence[PathSearchResult]) -> dict[str, Any]:
+    """Return the response to the last of the searches, which have increasing bounds."""
+    last = results[-1]
+    warning = {"assumptions": [str(last.copy_warning)]} if last.copy_warning else {}
+    if last.steps is not None:
+        return {"steps": list(last.steps), "reason": sanitize_line(last.reason)} | warning
+    failed = [each for each in results if each.steps is None]
+    reason = "; with more writes and faults: ".join(each.reason for each in failed)
+    if any(each.stop_cause is StopCause.TIME_LIMIT for each in failed):
+        reason += ". To search longer, restart the explorer with a higher --max-seconds"
+    return {"steps": None, "reason": sanitize_line(reason)} | warning
+
+
+def _list_bounds(explorer: Explorer) -> dict[str, str]:
+    """Return the explanation of each option of the explorer's scope, by its flag and value."""
+    scope = explorer.stepper.evaluator.scope
+    return {
+        sanitize_line(format_flags({option.name: getattr(scope, option.name)})): option.metadata["help"]
+        for option in list_options(type(scope))
+    }
 
 
 def _parse_path(request: dict[str, Any]) -> tuple[int, list[str]]:
@@ -199,5 +260,6 @@ def _serialize_evaluation(status: PropertyStatus, labels: PropertyLabels) -> dic
         "name": status.prop.name,
         "holds": status.holds,
         "violated": status.violated,
+        "error": sanitize_line(status.error),
         "said": sanitize_line(said) if status.violated or status.clause else "",
     }

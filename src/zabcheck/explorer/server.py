@@ -9,10 +9,12 @@ from __future__ import annotations
 
 import json
 import secrets
+import select
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import CheckerError
+from zabcheck.explorer.source_watch import StaleSourceError
 from zabcheck.reports.explorer import load_page_files
 
 if TYPE_CHECKING:
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 LOOPBACK = "127.0.0.1"
 _MAX_BODY_BYTES = 8 * 2**20
 _IDLE_TIMEOUT_SECONDS = 30.0
-_WRONG_TOKEN = (
+_FORBIDDEN = (
     "This URL lacks the token of the running explorer. Open the URL that `zabcheck explore` printed. "
     "To keep your position, append the part of this URL that starts with #."
 )
@@ -77,7 +79,7 @@ class PageHandler(BaseHTTPRequestHandler):
         if not self._accept_origin():
             return
         if (route := self._find_route()) is None:
-            self._send(403, "text/plain", f"{_WRONG_TOKEN}\n".encode())
+            self._send(403, "text/plain", f"{_FORBIDDEN}\n".encode())
         elif route in self.server.files:
             self._send(200, *self.server.files[route])
         else:
@@ -88,7 +90,7 @@ class PageHandler(BaseHTTPRequestHandler):
         if not self._accept_origin():
             return
         if (route := self._find_route()) is None:
-            self._send_error_json(403, _WRONG_TOKEN)
+            self._send_error_json(403, _FORBIDDEN)
             return
         length = self.headers.get("Content-Length", "")
         if not (length.isascii() and length.isdigit() and int(length) <= _MAX_BODY_BYTES):
@@ -109,7 +111,10 @@ class PageHandler(BaseHTTPRequestHandler):
 
     def _answer(self, endpoint: str, request: dict[str, object]) -> None:
         try:
-            response = self.server.endpoints.dispatch(endpoint, request)
+            response = self.server.endpoints.dispatch(endpoint, request, self._has_disconnected)
+        except StaleSourceError as error:
+            self._send_error_json(409, str(error))
+            return
         except CheckerError as error:
             self._send_error_json(400, str(error))
             return
@@ -120,6 +125,12 @@ class PageHandler(BaseHTTPRequestHandler):
             self._send_error_json(404, "unknown endpoint")
         else:
             self._send_json(200, response)
+
+    def _has_disconnected(self) -> bool:
+        """Return whether the browser has aborted the request. It sends nothing else while it awaits a response."""
+        poller = select.poll()
+        poller.register(self.connection, select.POLLIN)
+        return bool(poller.poll(0))
 
     def _find_route(self) -> str | None:
         """Return the request's path after the token, or ``None`` if it does not start with the token."""
