@@ -22,7 +22,7 @@ IS_IN_WINDOW = """(element) => { const box = element.getBoundingClientRect();
 
 @dataclass(frozen=True)
 class Scope:
-    stride: int = option(1, "the size of a step")
+    width: int = option(1, "a bound")
 
 
 @dataclass
@@ -43,7 +43,7 @@ def serve_counter(*, seconds=3600, fails_in=""):
     @model.transition()
     def count_up(s):
         fail("count_up", s)
-        s.n += s.scope.stride
+        s.n += 1
 
     @model.transition()
     def reset(s):
@@ -120,7 +120,7 @@ def test_find_path_explains_its_targets_limit_and_bounds(page):
         tab.click("#seek")
         wait_for_status(tab, "--max-seconds")
         tab.click("#options summary")
-        assert tab.inner_text("#bounds") == "--stride 1 the size of a step"
+        assert tab.inner_text("#bounds") == "--width 1 a bound"
 
 
 def test_double_clicks_take_one_step_and_bookmarks_are_narrated(page):

@@ -79,6 +79,7 @@ def test_an_edited_model_shows_no_results_until_the_edit_is_undone(page, tpc):
 
 
 @pytest.mark.parametrize("place", ["model = Model(", '    "Count."'])
+@pytest.mark.slow
 def test_an_edit_of_an_imported_module_needs_a_restart(place):
     indent = place.removesuffix(place.lstrip())
     name = f"explored_limits_{len(indent)}"
@@ -96,8 +97,8 @@ def test_an_edit_of_an_imported_module_needs_a_restart(place):
     [
         (HASTY_GUARD, "", "no longer ends in a violation of consistent: step 4, decide_commit(), is not", 3),
         (
-            "def consistent(s: State)",
-            "def consistent(s):\n    return True\ndef _old(s)",
+            "if s.managers[a].state is Rm.COMMITTED and",
+            "if False and",
             "not violated at the end",
             5,
         ),
@@ -135,6 +136,7 @@ def test_the_cycle_of_a_liveness_counterexample_is_shown_only_on_that_trace(page
     ("prop", "old", "new"),
     [(EVENTUALLY, "else 1", "else 9"), (EVENTUALLY, "> 5", "> 2"), (RECOVERABLE, "else 1", "else 0")],
 )
+@pytest.mark.slow
 def test_a_corrected_liveness_violation_is_not_claimed(prop, old, new):
     (file := Path("counter.py")).write_text(COUNTER + prop)
     assert check("counter.py") == 1
@@ -145,6 +147,7 @@ def test_a_corrected_liveness_violation_is_not_claimed(prop, old, new):
     assert about["cycle_from"] is None
 
 
+@pytest.mark.slow
 def test_a_witness_says_whether_it_reaches_its_goal(tpc):
     def read_headline():
         return load_endpoints(["r.json", "--model", "tpc.py"])[0].dispatch("about", {})["story"]["wrong"]
