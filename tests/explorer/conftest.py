@@ -12,7 +12,7 @@ import pytest
 
 from tests.model import two_phase_commit
 from zabcheck.checker.stepping.explorer import Explorer
-from zabcheck.explorer.model_endpoints import ModelEndpoints
+from zabcheck.explorer.model_endpoints import ModelEndpoints, OpenedTrace
 from zabcheck.explorer.server import PageServer
 
 if TYPE_CHECKING:
@@ -36,7 +36,8 @@ COUNTEREXAMPLE = (
 def serve_model(
     model: Model[Any], start: tuple[str, ...] = (), variants: tuple[str, ...] = ()
 ) -> AbstractContextManager[PageServer]:
-    return serve(ModelEndpoints(Explorer(model, model.scope(), variants=variants), model.name, start))
+    explorer = Explorer(model, model.scope(), variants=variants)
+    return serve(ModelEndpoints(explorer, model.name, OpenedTrace(start)))
 
 
 @contextmanager
@@ -68,11 +69,15 @@ def send(
     path: str,
     body: bytes | None = None,
     headers: Mapping[str, str] | None = None,
+    *,
+    with_token: bool = True,
 ) -> tuple[http.client.HTTPResponse, bytes]:
     """Send an HTTP request, and return the response and its body."""
     connection = http.client.HTTPConnection("127.0.0.1", server.server_port, timeout=60)
     try:
-        connection.request(method, path, body, dict(headers or {}))
+        connection.request(
+            method, f"/{server.token}{path}" if with_token else path, body, dict(headers or {})
+        )
         response = connection.getresponse()
         return response, response.read()
     finally:
@@ -88,3 +93,8 @@ def call_api(server: PageServer, endpoint: str, **request: Any) -> tuple[int, An
 def wait_for_position(tab: Tab, text: str) -> None:
     """Wait until the page's position indicator shows ``text``."""
     tab.wait_for_function("text => document.getElementById('position').textContent === text", arg=text)
+
+
+def wait_for_status(tab: Tab, text: str) -> None:
+    """Wait until the page's message contains ``text``."""
+    tab.locator("#status", has_text=text).wait_for()
