@@ -30,7 +30,7 @@ from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
 from zabcheck.traces.track import is_disk_track, is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from zabcheck.checker.result import LifecycleEvent
     from zabcheck.traces.event import Base
@@ -67,7 +67,9 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
     findings = sorted(
         outcome.findings, key=lambda finding: (bool(finding.doubt), _compute_finding_time(finding, timeline))
     )
-    kind, name, meaning, tracker = _track_lifecycle(findings, timeline)
+    zxid = next((finding.zxid for finding in findings if finding.zxid is not None), None)
+    entries, activity_by_stop = _collect_lifecycle_inputs(timeline, zxid)
+    kind, name, meaning, tracker = _track_lifecycle(findings, entries, zxid, timeline.recording.members.sids)
     steps, faulty = _select_steps(tracker, findings[0], _compute_finding_time(findings[0], timeline))
     shown = _merge_displayed_events(steps, findings[:MAX_FINDINGS], timeline)
     event_numbers = {(event.track, event.seq): number for number, (_, event) in enumerate(shown, 1)}
@@ -87,7 +89,9 @@ def add_root_cause(outcome: Outcome, recording: OpenRecording) -> Outcome:
         ),
         is_recorded=True,
     )
-    return replace(outcome, findings=tuple(findings), followed=lifecycle, shown=shown)
+    first_events = (step.events[0] for step in steps)
+    recorded = tuple(activity_by_stop.get((event.track, event.seq), event) for event in first_events)
+    return replace(outcome, findings=tuple(findings), followed=lifecycle, shown=shown, moment_events=recorded)
 
 
 def add_finding_events(outcome: Outcome) -> Outcome:
@@ -102,15 +106,16 @@ def _explain_faulty_step(step: LifecycleStep, finding: Finding) -> str:
 
 
 def _track_lifecycle(
-    findings: Sequence[Finding], timeline: Timeline
+    findings: Sequence[Finding],
+    entries: Sequence[tuple[float | None, Base]],
+    zxid: int | None,
+    servers: Collection[int],
 ) -> tuple[str, str, str, LifecycleTracker]:
-    """Follow the subject of the findings, a lock or else a transaction, along the timeline.
+    """Follow the subject of the findings, a lock or else the transaction ``zxid``, along the entries.
 
     Returns the subject's kind (empty for a lock), its name, a short description of it, and the finished tracker.
     """
     lock_path = next((event.of for event in findings[0].events if isinstance(event, Claim)), None)
-    zxid = next((finding.zxid for finding in findings if finding.zxid is not None), None)
-    entries = _collect_lifecycle_inputs(timeline, zxid)
     if lock_path is not None:
         tracker = LifecycleTracker((), None, lock_path)
         clients = _select_lock_clients(findings, (event for _, event in entries), lock_path)
@@ -122,7 +127,7 @@ def _track_lifecycle(
         kind, name, description = "", lock_path, ""
     else:
         path = next((event.path for _, event in entries if _has_transaction_path(event, zxid)), None)
-        tracker = LifecycleTracker(timeline.recording.members.sids, zxid, path)
+        tracker = LifecycleTracker(servers, zxid, path)
         kind, name = ("transaction", f"{zxid}") if zxid else ("", "")
         description = f"a write to {path}" if path else ""
     for time, event in entries:
@@ -130,7 +135,7 @@ def _track_lifecycle(
     is_lost = any(finding.zxid == zxid and finding.fate is Fate.LOST for finding in findings)
     if is_lost and lock_path is None and all(step.status != LOST for step in tracker.steps):
         # No event is the commit itself, as when only votes or disks show it.
-        tracker = LifecycleTracker(timeline.recording.members.sids, zxid, path, is_committed=True)
+        tracker = LifecycleTracker(servers, zxid, path, is_committed=True)
         for time, event in entries:
             tracker.process_event(time, event)
     return kind, name, description, tracker
@@ -206,18 +211,20 @@ def _has_transaction_path(event: Base, zxid: int | None) -> TypeGuard[Record | O
     return isinstance(event, Record)
 
 
-def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tuple[float | None, Base]]:
-    """Return the timed events that `LifecycleTracker` needs, in timeline order.
+def _collect_lifecycle_inputs(
+    timeline: Timeline, zxid: int | None
+) -> tuple[list[tuple[float | None, Base]], dict[tuple[str, int], Base]]:
+    """Return the timed events that `LifecycleTracker` needs, in timeline order, and the last activity before each stop.
 
     Inserts a `ProcessStopped` after a server's last activity before each restart, and the earliest on-disk record
     of ``zxid`` at its timestamp.
     """
     entries: list[tuple[float | None, Base]] = []
-    # By server: the index in ``entries`` after its last activity, and the time of that activity.
-    last_activity: dict[int | None, tuple[int, float | None]] = {}
+    # By server: the index in ``entries`` after its last activity, and the time and event of that activity.
+    last_activity: dict[int | None, tuple[int, float | None, Base]] = {}
     # The servers with a connection that closed after their last log event.
     closed: set[int | None] = set()
-    stops: list[tuple[int, float | None, int | None]] = []
+    stops: list[tuple[int, float | None, Base]] = []
     records: list[tuple[float | None, Record]] = []
     for time, event in replace(timeline, record_zxids=range(0) if zxid is None else range(zxid, zxid + 1)):
         if is_disk_track(event.track):
@@ -225,20 +232,21 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
                 records.append((time, event))
             continue
         if isinstance(event, Started) and event.server in last_activity:
-            stops.append((*last_activity[event.server], event.server))
+            stops.append(last_activity[event.server])
         if type(event) in EVENT_HANDLERS or type(event) in STEP_EVENTS:
             entries.append((time, event))
         if is_log_track(event.track):
-            last_activity[event.server] = len(entries), time
+            last_activity[event.server] = len(entries), time, event
             closed.discard(event.server)
         elif isinstance(event, Closed) and event.server not in closed:
             # Only the first close dates a crash: the kernel delays a FIN until a slow peer has read all data.
-            last_activity[event.server] = len(entries), time
+            last_activity[event.server] = len(entries), time, event
             closed.add(event.server)
-    for index, time, server in sorted(stops, key=lambda stop: stop[0], reverse=True):
-        entries.insert(
-            index, (time, ProcessStopped(track=f"s{server}/end", seq=index, server=server, wall=time))
-        )
+    activity_by_stop = {}
+    for index, time, activity in sorted(stops, key=itemgetter(0), reverse=True):
+        stop = ProcessStopped(track=f"s{activity.server}/end", seq=index, server=activity.server, wall=time)
+        entries.insert(index, (time, stop))
+        activity_by_stop[stop.track, stop.seq] = activity
     if records:
         time, record = min(
             records,
@@ -246,7 +254,7 @@ def _collect_lifecycle_inputs(timeline: Timeline, zxid: int | None) -> list[tupl
         )
         index = next((i for i, (t, _) in enumerate(entries) if t and time and t >= time), len(entries))
         entries.insert(index, (time, record))
-    return entries
+    return entries, activity_by_stop
 
 
 def _find_epoch_leader(entries: Iterable[tuple[float | None, Base]], zxid: int | None) -> int | None:

@@ -43,6 +43,7 @@ def test_exports_do_not_depend_on_worker_count(capsys: pytest.CaptureFixture[str
         "--html x.svg --export x.svg",
         "--html no/where.html",
         "--charts no/where.svg",
+        "--charts x.html",
         "--charts x.svg --export x.svg",
         "--junit x.svg --sarif x.svg",
         "--junit - --json /dev/stdout",
