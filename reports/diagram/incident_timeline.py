@@ -20,7 +20,7 @@ from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, SYMPTOMS
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from zabcheck.traces.results.timeline import IncidentTimeline
+    from zabcheck.traces.results.timeline import IncidentTimeline, ServingPeriod
 
 # Sizes in pixels.
 WIDTH, LEFT, RIGHT = 1040, 84, 1010
@@ -144,7 +144,7 @@ class _TimelineRenderer:
             if period.server == sid:
                 role = "leading" if period.is_leader else "following"
                 yield self._render_span(
-                    role, (period.start, min(period.end, self._end)), top, BAR_HEIGHT, role
+                    role, (period.start, self._find_bar_end(period)), top, BAR_HEIGHT, role
                 )
         y = top + BAR_HEIGHT + 3
         bursts = [burst for burst in self._timeline.bursts if burst.server == sid]
@@ -159,6 +159,16 @@ class _TimelineRenderer:
                 yield self._render_label(
                     burst.start, y + MARK_HEIGHT + 12, SYMPTOMS[burst.symptom].noun, css_class
                 )
+
+    def _find_bar_end(self, period: ServingPeriod) -> float:
+        """Return the end of a period's bar. A leader that was killed has logged no end, so it leads until it is lost."""
+        ending = next((each for each in self._timeline.intervals if each.start >= period.start), None)
+        end = period.end
+        if period.is_leader and ending and ending.old_leader == period.server:
+            leaders = (each for each in self._timeline.serving if each.is_leader)
+            if not any(period.start < each.start <= ending.start for each in leaders):
+                end = max(end, ending.start)
+        return min(end, self._end)
 
     def _render_legend(self) -> Iterator[str]:
         x, y = float(LEFT), self._bottom + FOOTER_HEIGHT - 16

@@ -8,20 +8,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.reports.text.guarantees import describe_unchecked
+from zabcheck.reports.text.guarantees import describe_unchecked, name_verdict
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
     from zabcheck.explorer.event_list import EventList
     from zabcheck.traces.results.finding import Finding
-    from zabcheck.traces.results.outcome import Outcome, PropertyOutcome, PropertyVerdict
+    from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 
 
 class PrefixVerdict(NamedTuple):
     """The verdict on one property up to an event."""
 
     name: str
-    verdict: PropertyVerdict
+    verdict: str  # as the reports word it
     reason: str = ""  # why the property neither holds nor is violated
     checked: int = 0  # the number of checks, which is known only for the whole recording
 
@@ -42,23 +42,25 @@ def _judge_at_end(outcome: Outcome, result: PropertyOutcome) -> PrefixVerdict:
     elif result.verdict == "inconclusive":
         doubts = (each.doubt for each in outcome.findings if each.property == name and each.doubt)
         reason = next(doubts, outcome.reason)
-    return PrefixVerdict(name, result.verdict, reason, result.checked)
+    return PrefixVerdict(name, name_verdict(outcome, result), reason, result.checked)
 
 
-def _judge_before_end(outcome: Outcome, result: PropertyOutcome, events: EventList, last: int) -> PrefixVerdict:
+def _judge_before_end(
+    outcome: Outcome, result: PropertyOutcome, events: EventList, last: int
+) -> PrefixVerdict:
     """Return a violation if all its evidence is in the prefix, and otherwise the reason why there is no verdict."""
     name = result.property.name
     if result.verdict == "holds":
-        return PrefixVerdict(name, "inconclusive", "no violation so far; a pass needs the whole recording")
+        return PrefixVerdict(name, "undecided", "no violation so far; a pass needs the whole recording")
     if result.verdict != "violated":
         return _judge_at_end(outcome, result)._replace(checked=0)
     violations = (each for each in outcome.findings if each.property == name and not each.doubt_reason)
     ends = (_find_evidence_end(each, events) for each in violations)
     end = min((index for index in ends if index is not None), default=None)
     if end is None:
-        return PrefixVerdict(name, "inconclusive", "only the whole recording shows its violation")
+        return PrefixVerdict(name, "undecided", "only the whole recording shows its violation")
     if end > last:
-        return PrefixVerdict(name, "inconclusive", f"the evidence of its violation ends at event {end + 1}")
+        return PrefixVerdict(name, "undecided", f"the evidence of its violation ends at event {end + 1}")
     return PrefixVerdict(name, "violated")
 
 

@@ -11,6 +11,7 @@ from zabcheck.explorer.event_list import MAX_EVENTS, EventList
 from zabcheck.explorer.prefix_verdicts import judge_prefix
 from zabcheck.reports.commands.validate import build_finding_document
 from zabcheck.reports.explorer.summary import serialize_violation_summary
+from zabcheck.reports.html_diagnosis import render_diagnosis
 from zabcheck.reports.html_validation import needs_attention
 from zabcheck.reports.text.events import (
     format_date,
@@ -19,12 +20,14 @@ from zabcheck.reports.text.events import (
     serialize_event,
 )
 from zabcheck.reports.text.sanitize import sanitize_line
-from zabcheck.reports.text.status import describe_outcome, format_status_headline
+from zabcheck.reports.text.status import format_status_headline
 from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.results.finding import merge_duplicate_findings
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome
@@ -37,7 +40,10 @@ class RecordingEndpoints(Endpoints):
 
     page = "recording"
 
-    def __init__(self, title: str, recording: OpenRecording, outcome: Outcome) -> None:
+    def __init__(
+        self, title: str, recording: OpenRecording, outcome: Outcome, names: Sequence[str] = ()
+    ) -> None:
+        """``names`` are the recording's paths, for the commands of the diagnosis."""
         super().__init__(
             about=self._describe_recording,
             events=self._list_events,
@@ -45,6 +51,7 @@ class RecordingEndpoints(Endpoints):
             judge=self._validate_prefix,
         )
         self._title = title
+        self._names = names
         self._is_model_trace = recording.model_name is not None
         self._outcome = outcome
         timeline = replace(Timeline.from_recording(recording), all_logs=True)
@@ -60,8 +67,9 @@ class RecordingEndpoints(Endpoints):
         return {
             "title": self._title,
             "status": outcome.status.value,
+            "passed": bool(outcome),
             "headline": format_status_headline(outcome),
-            "diagnosis": " ".join(describe_outcome(outcome)[1:]),
+            "diagnosis": render_diagnosis(outcome, self._names),
             "count": len(events),
             "limit": "" if events.is_complete else f"Only the first {len(events):,} events are shown.",
             "tracks": dict(sorted(events.titles.items(), key=lambda track: track[1])),
@@ -80,11 +88,9 @@ class RecordingEndpoints(Endpoints):
     def _summarize_violation(self) -> dict[str, Any] | None:
         """Return the summary of the first violation with its timeline, or else of any other failure."""
         outcome = self._outcome
-        lines = describe_outcome(outcome)
-        if outcome.first is None or outcome.followed is None:
-            return serialize_violation_summary(lines[0], None) if needs_attention(outcome) and lines else None
-        headline = next(iter(lines), f"{outcome.labels[outcome.first.property]} is violated")
-        return serialize_violation_summary(headline, outcome.followed)
+        if outcome.followed is None and not needs_attention(outcome):
+            return None
+        return serialize_violation_summary(format_status_headline(outcome), outcome.followed)
 
     def _locate_moments(self) -> dict[int, int]:
         """Return the index of each moment's event, by the moment's number. An unloaded event gets the last index."""
