@@ -14,11 +14,12 @@ from importlib import resources
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import Standing
-from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
 from zabcheck.reports.text.lifecycle import (
     EXPECTED_LABEL,
     describe_lifecycle_events,
     format_actor,
+    format_column_title,
     format_event_time,
     format_lifecycle,
     format_lifecycle_heading,
@@ -46,6 +47,8 @@ LINE_HEIGHT = 18
 CHAR_WIDTH = 6.9  # average for a wide font
 BOLD_WIDTH_FACTOR = 1.16  # bold text is this much wider
 BADGE_CHAR_WIDTH = 6.9
+BADGE_PADDING = 5
+BADGE_SQUEEZE = 0.8  # a badge's text may be narrowed by this factor to fit its lane
 MARGIN = 12
 
 
@@ -150,9 +153,7 @@ class _LifecycleRenderer:
         self._y += 6
         cells = self._build_cells(previous, event)
         cell_top = self._y if self._narrow else top
-        line_count = max(
-            (len(cell.role_lines) + self._badge_needs_own_line(cell) for cell in cells), default=1
-        )
+        line_count = max(map(self._count_lines, cells), default=1)
         bottom = max(self._y, cell_top + 10 + LINE_HEIGHT * line_count)
         for lane, cell in enumerate(cells):
             self._draw_cell(self._lane_x(lane), cell_top, bottom, cell)
@@ -171,14 +172,21 @@ class _LifecycleRenderer:
         is_end = event is self._lifecycle.moments[-1]
         earlier = previous.standings if previous else (Standing(),) * len(event.standings)
         was_relied_on = bool(event.status and previous and is_relied_on(previous))
+        standings = map(self._drop_past_response, self._lifecycle.lanes, earlier, event.standings)
         return [
             _Cell(
                 _choose_ribbon_class(new),
                 self._wrap_role(new) if is_end or new.role != old.role else [],
                 self._choose_badge(old, new, was_relied_on=was_relied_on),
             )
-            for old, new in zip(earlier, event.standings, strict=True)
+            for old, new in zip(earlier, standings, strict=True)
         ]
+
+    def _drop_past_response(self, lane: str, old: Standing, new: Standing) -> Standing:
+        """Return the standing to draw. The role of a recorded client without a lock is a response, which does not last."""
+        is_client = not format_column_title(lane).isdigit()
+        is_response = self._lifecycle.is_recorded and is_client and not new.active
+        return Standing() if is_response and new == old else new
 
     def _wrap_role(self, standing: Standing) -> list[str]:
         """Wrap the role's name to the lane width, at commas if that suffices."""
@@ -210,6 +218,24 @@ class _LifecycleRenderer:
             return cell.badge is not None
         return len(cell.role_lines[-1]) + len(cell.badge[1]) + 3 > self._chars_per_lane
 
+    @property
+    def _max_badge_width(self) -> int:
+        return self._lane_width - GAP - 4
+
+    def _wrap_badge(self, text: str) -> list[str]:
+        """Wrap a badge's text to the lane. Only a word that is too long even when narrowed is broken."""
+        fitting = (self._max_badge_width - 2 * BADGE_PADDING) / BADGE_CHAR_WIDTH
+        longest_word = max(map(len, text.split()), default=0)
+        return textwrap.wrap(text, max(int(fitting), min(longest_word, round(fitting / BADGE_SQUEEZE))))
+
+    def _count_lines_above_badge(self, cell: _Cell) -> int:
+        return len(cell.role_lines) - 1 + self._badge_needs_own_line(cell)
+
+    def _count_lines(self, cell: _Cell) -> int:
+        if cell.badge is None:
+            return len(cell.role_lines)
+        return self._count_lines_above_badge(cell) + len(self._wrap_badge(cell.badge[1]))
+
     def _draw_cell(self, x: int, top: int, bottom: int, cell: _Cell) -> None:
         """Draw a cell's ribbon segment, role name and badge."""
         inset, width = 2 * bool(cell.role_lines), self._lane_width - GAP
@@ -224,17 +250,22 @@ class _LifecycleRenderer:
         for index, line in enumerate(cell.role_lines):
             self._parts.append(render_text(x + 7, top + LINE_HEIGHT * (index + 1), line, cell.ribbon_class))
         if cell.badge:
-            css_class, text = cell.badge
-            text = abbreviate(text, self._chars_per_lane)
-            badge_width = _measure_badge(text)
-            left = x + width - badge_width - 5
-            y = top + LINE_HEIGHT * (len(cell.role_lines) - 1 + self._badge_needs_own_line(cell)) + 5
-            self._parts.append(
-                render_element("rect", css_class, x=left, y=y, width=badge_width, height=17, rx=8.5)
-            )
-            self._parts.append(
-                render_text(left + badge_width / 2, y + 12.5, text, f"pill {css_class}", anchor="middle")
-            )
+            y = top + LINE_HEIGHT * self._count_lines_above_badge(cell) + 5
+            self._draw_badge(x, y, *cell.badge)
+
+    def _draw_badge(self, lane_x: int, y: int, css_class: str, text: str) -> None:
+        """Draw a badge at the right edge of its ribbon, and within that ribbon."""
+        lines = self._wrap_badge(text)
+        width = min(max(map(_measure_badge, lines), default=0), self._max_badge_width)
+        left = lane_x + max(self._lane_width - GAP - width - 5, 2)
+        height = LINE_HEIGHT * len(lines) - 1
+        self._parts.append(render_element("rect", css_class, x=left, y=y, width=width, height=height, rx=8.5))
+        for index, line in enumerate(lines):
+            is_too_wide = _measure_badge(line) > width
+            fit = {"textLength": width - 2 * BADGE_PADDING, "lengthAdjust": "spacingAndGlyphs"}
+            position = {"x": left + width / 2, "y": y + LINE_HEIGHT * index + 12.5}
+            attributes = position | fit if is_too_wide else position
+            self._parts.append(render_element("text", f"pill {css_class}", escape_text(line), **attributes))
 
     def _draw_status_line(self, status: str, css_class: str) -> None:
         """Draw a line across all lanes that marks a change of the subject's global status, such as "committed"."""

@@ -215,6 +215,8 @@ function renderDiagnosis() {
   byId("diagnosis-text").innerHTML = about.diagnosis; // the report's renderer has escaped it
   byId("diagnosis").hidden = !byId("diagnosis-text").childElementCount;
   byId("story").after(byId("diagnosis"));
+  // The arrow keys scroll a long command.
+  byId("diagnosis-text").addEventListener("keydown", (event) => event.stopPropagation());
 }
 
 const keyActions = {

@@ -57,7 +57,11 @@ def test_endpoints_list_filter_and_validate_events() -> None:
         track = next(iter(about["tracks"]))
         _, window = call_api(server, "events", at=50, track=track, text="")
         assert {event["track"] for event in window["events"]} == {track}
-        assert call_api(server, "events", at=0, track="", text="there is no such text")[1] == {"events": []}
+        assert call_api(server, "events", at=0, track="", text="there is no such text")[1] == {
+            "events": [],
+            "earlier": None,
+            "later": None,
+        }
         assert call_api(server, "event", at=50)[1]["fields"]["track"] in about["tracks"].values()
         _, validated = call_api(server, "judge", at=about["count"] - 1)
         assert {p["name"] for p in validated["properties"]} == set(about["properties"])
@@ -96,7 +100,10 @@ def test_finding_links_to_second_log_of_server(tmp_path: Path) -> None:
         _, window = call_api(
             server, "events", at=about["findings"][0]["places"][0]["index"], track="", text=""
         )
-        assert "s1/log" not in {event["track"] for event in window["events"]}
+        assert [event["index"] for event in window["events"]] == list(range(about["count"]))
+        assert {"s1/log", "s1/2/log"} <= {event["track"] for event in window["events"]}
+        for event in window["events"]:
+            assert event["label"].endswith("log\N{NO-BREAK SPACE}2") == (event["track"] == "s1/2/log")
 
 
 def test_opens_at_finding_and_validates_up_to_current_event(page: Page, rejected: PageServer, golden) -> None:

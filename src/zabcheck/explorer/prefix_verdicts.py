@@ -30,7 +30,8 @@ def judge_prefix(outcome: Outcome, events: EventList, last: int) -> tuple[Status
     """Return the status and the verdicts up to and including the event at index ``last``."""
     if events.is_complete and last == len(events) - 1:
         return outcome.status, [_judge_at_end(outcome, result) for result in outcome.properties]
-    verdicts = [_judge_before_end(outcome, result, events, last) for result in outcome.properties]
+    violated_first = sorted(outcome.properties, key=lambda result: result.verdict != "violated")
+    verdicts = [_judge_before_end(outcome, result, events, last) for result in violated_first]
     is_violated = any(each.verdict == "violated" for each in verdicts)
     return Status.VIOLATION if is_violated else Status.INCONCLUSIVE, verdicts
 
