@@ -161,7 +161,7 @@ class _TimelineRenderer:
                 )
 
     def _find_bar_end(self, period: ServingPeriod) -> float:
-        """Return the end of a period's bar. A leader that was killed has logged no end, so it leads until it is lost."""
+        """Return the end of a period's bar. A killed leader has logged no end, so it leads until it is lost."""
         ending = next((each for each in self._timeline.intervals if each.start >= period.start), None)
         end = period.end
         if period.is_leader and ending and ending.old_leader == period.server:

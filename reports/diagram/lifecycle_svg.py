@@ -183,7 +183,7 @@ class _LifecycleRenderer:
         ]
 
     def _drop_past_response(self, lane: str, old: Standing, new: Standing) -> Standing:
-        """Return the standing to draw. The role of a recorded client without a lock is a response, which does not last."""
+        """Return the standing to draw. A recorded client's role, other than a lock, is a passing response."""
         is_client = not format_column_title(lane).isdigit()
         is_response = self._lifecycle.is_recorded and is_client and not new.active
         return Standing() if is_response and new == old else new

@@ -19,7 +19,7 @@ from zabcheck.traces.ingest.bundled import ARCHIVES
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.validate import validate_recording
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
+pytestmark = pytest.mark.slow
 
 EXAMPLES = sorted(each.name.removesuffix(".zip") for each in ARCHIVES.iterdir() if each.name.endswith(".zip"))
 
