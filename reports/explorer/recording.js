@@ -5,6 +5,7 @@ let about = null; // the response of /api/about
 let currentIndex = 0;
 let listing = { events: [], earlier: null, later: null }; // the matching rows around the current event
 let rendering = null; // the promise of the latest `renderEvent`
+let followsLink = false; // whether the next event to render was chosen with a link
 const findingIndices = new Set(); // of the events that are evidence for a finding
 
 function parseHash(hash) {
@@ -52,6 +53,8 @@ async function renderEvent({ index, track, text, isMalformed }) {
     renderEventFields(event.fields);
     highlightSummaryEvent(findCurrentMoment());
     highlightCurrentFinding();
+    if (followsLink) byId("events-part").scrollIntoView({ block: "nearest" });
+    followsLink = false;
     setStatus(isMalformed ? "The URL names no event, so the page opened at its usual start." : "", isMalformed);
   });
 }
@@ -136,7 +139,10 @@ function createLink(text, hash) {
 
 // A link to an event may be far from the list, as on a phone.
 function revealListAfterLink(event) {
-  if (event.target.closest("a")) byId("events-part").scrollIntoView({ block: "nearest" });
+  const link = event.target.closest("a");
+  if (!link) return;
+  followsLink = true;
+  if (link.hash === location.hash) renderLocation(); // an unchanged hash fires no event
 }
 
 function renderEventFields({ wall, ...fields }) {
