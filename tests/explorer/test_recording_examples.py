@@ -204,3 +204,15 @@ def test_plan_is_numbered_fits_a_phone_and_can_be_copied(open_example, page):
     expect(tab.locator(".diagnosis ol").first).to_have_css("list-style-type", "decimal")
     assert tab.evaluate("document.documentElement.scrollWidth <= window.innerWidth")
     assert page.axe() == []
+
+
+def test_page_filters_and_validates_in_firefox(firefox):
+    with serve(load_example("lost-write")) as server:
+        firefox.open(f"{server.address}#0?text=leader+change")
+        firefox.wait_for("document.querySelectorAll('#events [data-index]').length === 1")
+        firefox.click("#last")
+        firefox.wait_for("document.getElementById('position').textContent === 'event 338 of 535'")
+        firefox.click("#judge")
+        firefox.wait_for("document.querySelectorAll('#properties .violated').length === 2")
+        assert "Copy:" in firefox.evaluate("document.querySelector('.diagnosis').textContent")
+    assert firefox.errors == []
