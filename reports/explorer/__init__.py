@@ -11,7 +11,7 @@ from __future__ import annotations
 from importlib.resources import files
 
 from zabcheck.reports.diagram import ensemble_svg
-from zabcheck.reports.diagram.page import FRAME_STYLE, TEMPLATES
+from zabcheck.reports.diagram.page import DIAGNOSIS_STYLE, FRAME_STYLE, TEMPLATES
 from zabcheck.reports.diagram.svg import STYLE
 
 _SCRIPTS = {
@@ -21,7 +21,7 @@ _SCRIPTS = {
     ),
     "recording": ("common.js", "summary.js", "recording.js"),
 }
-_REPORT_SCRIPTS = ("line_breaks.js", "player.js", "expression.js", "watch_columns.js")
+_REPORT_SCRIPTS = ("line_breaks.js", "player.js", "expression.js", "watch_columns.js", "copy.js")
 _MEDIA_TYPES = {"html": "text/html", "css": "text/css", "js": "text/javascript"}
 
 
@@ -30,7 +30,8 @@ def load_page_files(page: str) -> dict[str, tuple[str, bytes]]:
     scripts = _SCRIPTS[page]
     contents = {name: _read_resource(name) for name in (*scripts, "explorer.css")}
     contents |= {name: _read_resource(name, "zabcheck.reports.diagram") for name in _REPORT_SCRIPTS}
-    contents["diagram.css"] = FRAME_STYLE + STYLE + ensemble_svg.STYLE
+    contents["diagram.css"] = FRAME_STYLE + STYLE + ensemble_svg.STYLE + DIAGNOSIS_STYLE
+    contents["explorer.css"] += _read_resource("recording.css")
     contents[""] = TEMPLATES.get_template(f"{page}.html").render(
         page=page, scripts=(*_REPORT_SCRIPTS, *scripts)
     )
