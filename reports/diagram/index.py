@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from markupsafe import Markup
 
+from zabcheck.reports.ci_formats.suite import sanitize_details
 from zabcheck.reports.diagram.page import COPY_SCRIPT, PAGE_STYLE, TEMPLATES, compute_csp_hash
 from zabcheck.reports.text.humanize import format_count
-from zabcheck.reports.text.sanitize import replace_controls, sanitize_line
+from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -37,7 +38,7 @@ class IndexEntry(NamedTuple):
     @property
     def blocks(self) -> list[tuple[bool, list[str]]]:
         """The runs of lines in the explanation, each with whether its lines are commands."""
-        lines = map(replace_controls, self.explanation.split("\n") if self.explanation else ())
+        lines = sanitize_details(self.explanation, self.plan_commands).split("\n")
         runs = groupby(lines, key=lambda line: line.strip() in self.plan_commands)
         return [(are_commands, list(run)) for are_commands, run in runs]
 

@@ -229,8 +229,6 @@ def _read_resource(name: str) -> str:
 
 
 FRAME_STYLE = _read_resource("frame.css")  # colors and the frame around a diagram; shared with the explorer
-PLAYER_SCRIPT = _read_resource("player.js")  # shared with the explorer
-LINE_BREAKS_SCRIPT = _read_resource("line_breaks.js")  # shared with the explorer
 COPY_SCRIPT = _read_resource("copy.js")  # shared with the gate's index and the explorer
 DIAGNOSIS_STYLE = _read_resource("diagnosis.css")  # shared with the explorer
 PAGE_STYLE = (

@@ -238,3 +238,13 @@ def test_end_scrolls_a_report_to_its_last_row(page, tmp_path):
     tab = page.open(report.as_uri())
     tab.keyboard.press("End")
     assert tab.eval_on_selector(".steps li:last-child .step[aria-current]", IS_IN_WINDOW)
+
+
+def test_the_page_steps_and_branches_in_firefox(firefox, server):
+    firefox.open(server.address)
+    firefox.wait_for_text("#violated", "consistent")
+    firefox.click("#first")
+    firefox.click("#steps button[value='decide_abort()']")
+    firefox.wait_for_text("#position", "1 of 1")
+    assert "decide_abort" in firefox.evaluate("document.getElementById('taken').textContent")
+    assert firefox.errors == []

@@ -1,4 +1,4 @@
-"""A smoke test of each report in Firefox. `tests/explorer/test_firefox.py` has those of the explorer."""
+"""A smoke test of each report in Firefox. `tests/explorer` has those of the explorer."""
 
 import shutil
 

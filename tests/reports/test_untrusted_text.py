@@ -28,14 +28,13 @@ from zabcheck.checker.result import (
 from zabcheck.reports.ci_formats.junit import render_junit
 from zabcheck.reports.ci_formats.markdown import render_markdown
 from zabcheck.reports.ci_formats.sarif import render_sarif
-from zabcheck.reports.ci_formats.suite import Case
 from zabcheck.reports.commands.check_suite import build_check_suite
 from zabcheck.reports.commands.check_summary import summarize_check
 from zabcheck.reports.commands.check_verbose import show_result
 from zabcheck.reports.diagram import export, page, state_graph, svg
 from zabcheck.reports.diagram.charts import render_statistics_svg
 from zabcheck.reports.diagram.from_recording import build_outcome_diagram
-from zabcheck.reports.diagram.index import render_index_page
+from zabcheck.reports.diagram.index import IndexEntry, render_index_page
 from zabcheck.reports.diagram.terminal import print_diagram
 from zabcheck.reports.html import build_check_page
 from zabcheck.reports.tty.console import PlainConsole
@@ -148,7 +147,9 @@ def render_timeline(text: str) -> str:
 RENDERERS: dict[str, Callable[[str], str]] = {
     "html": lambda text: page.render_page(build_check_page(build_result(text))).decode(),
     "index": lambda text: render_index_page(
-        text, [("1-x", Case(text, "failed", text, text, diagram_path=text))]
+        text,
+        "failed",
+        [IndexEntry(text, text, text, (), [("Rerun", text[:2000])], "1-x/page.html", "1-x/picture.svg")],
     ).decode(),
     "html of a recording": lambda text: page.render_page(
         page.ReportPage("violates", text, build_recording_diagram(text), tables=(build_table(text),))

@@ -123,7 +123,7 @@ def test_no_plan_counts_on_logs_to_which_the_zoo_cfg_may_not_lead(log_dir, verdi
     result, is_confirmed = check(tmp_path), log_dir == "/logs"
     assert result.verdict == verdict
     if result.plan.procedure:
-        first_step = dict(list_plan_fields(result.plan))["Step 1"]
+        first_step = str(dict(list_plan_fields(result.plan))["Step 1"])
         assert ("not the supplied files" in first_step) != is_confirmed
 
 
@@ -178,8 +178,8 @@ def test_no_plan_counts_on_an_archive_that_the_server_may_have_too(packed, name,
         [] if is_alike else [("archived disk", packed)]
     )
     assert result.verdict == ("holds" if is_alike else "incomplete")
-    assert (
-        f"on {format_servers(packed)}, unpack any version-2" in dict(list_plan_fields(result.plan))["Step 1"]
+    assert f"on {format_servers(packed)}, unpack any version-2" in str(
+        dict(list_plan_fields(result.plan))["Step 1"]
     )
 
 
