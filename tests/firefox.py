@@ -68,9 +68,15 @@ def firefox(tmp_path_factory):
     from websockets.sync.client import connect  # noqa: PLC0415 - the quick tests lack this package
 
     home = tmp_path_factory.mktemp("firefox")
+    # Firefox would contact its vendor's services. The pages need only 127.0.0.1.
+    (home / "user.js").write_text('user_pref("network.dns.disabled", true);\n')
     command = [FIREFOX, "--headless", "--no-remote", "--profile", home, "--remote-debugging-port", "0"]
     with subprocess.Popen(
-        command, stderr=subprocess.PIPE, text=True, env=os.environ | {"HOME": str(home)}
+        command,
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=os.environ | {"HOME": str(home)},
     ) as process:
         try:
             address = next(match[0] for line in process.stderr if (match := re.search(r"ws://\S+", line)))

@@ -242,9 +242,8 @@ def test_end_scrolls_a_report_to_its_last_row(page, tmp_path):
 
 def test_the_page_steps_and_branches_in_firefox(firefox, server):
     firefox.open(server.address)
-    firefox.wait_for_text("#violated", "consistent")
-    firefox.click("#first")
+    firefox.wait_for_text("#position", "step 0 of 5")
     firefox.click("#steps button[value='decide_abort()']")
-    firefox.wait_for_text("#position", "1 of 1")
+    firefox.wait_for_text("#position", "step 1 of 1")
     assert "decide_abort" in firefox.evaluate("document.getElementById('taken').textContent")
     assert firefox.errors == []
