@@ -128,7 +128,9 @@ class Stepper:
 
     def list_outcomes(self, state: State, name: str) -> list[Successor]:
         """Return the enabled steps that differ from the step ``name`` at most in their choices."""
-        return [each for instance in self.resolve_step(name) for each in self._iterate_outcomes(state, instance)]
+        return [
+            each for instance in self.resolve_step(name) for each in self._iterate_outcomes(state, instance)
+        ]
 
     def resolve_step(self, name: str) -> list[Instance]:
         """Return the instances that a step name may denote; raise `UsageError` if there are none in this scope."""
