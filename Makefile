@@ -15,8 +15,8 @@ INSTALL = .venv/bin/uv pip install -q --python $(@D) $(UV_SOURCE) --only-binary 
 	{ echo "note: installing with pip, because uv failed; see $(@D)/uv.log" >&2; \
 	$(DEV) -m pip --python $(@D) $(PIP_INSTALL) --no-compile $(LOCKED) $<; }
 SOURCES := $(shell find -L src -name '*.py' -o -name '*.[ch]' -o -name '*.json' -o -name '*.html' -o -name '*.css' -o -name '*.js') pyproject.toml setup.py MANIFEST.in
-CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch] traces/readers/logs/csrc/*.c) pyproject.toml setup.py
-EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so traces/readers/logs/_templates*.so
+CORE_SOURCES := $(wildcard checker/csrc/*.[ch] checker/csrc/*/*.[ch] src/zabcheck/formats/disk/csrc/*.[ch]) pyproject.toml setup.py
+EXTENSIONS := checker/_core*.so src/zabcheck/formats/disk/_native*.so
 
 # Without cached bytecode, each of the tests' subprocesses would compile zabcheck again.
 unexport PYTHONDONTWRITEBYTECODE
@@ -163,7 +163,7 @@ FIXED_ADDRESSES = $$(setarch -R true 2>/dev/null && echo setarch -R) env
 MEMORY_TEST := tests/checker/exploration/test_liveness.py::test_liveness_is_undecided_if_the_graph_exceeds_the_memory_limit
 
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
-	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' --deselect $(MEMORY_TEST) -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_wide_choices.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py tests/fuzz/test_log_scanner.py tests/traces/readers/logs/test_templates.py $(MORE_TESTS) $(ARGS)
+	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' --deselect $(MEMORY_TEST) -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_wide_choices.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py $(MORE_TESTS) $(ARGS)
 
 bench: .venv/tools
 	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done

@@ -20,11 +20,10 @@ from zabcheck.traces.readers.logs.lines import (
     ESCAPE,
     MAX_LINE_BYTES,
     LineParser,
-    parse_minute,
 )
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.routine_lines import RunMerger
-from zabcheck.traces.readers.logs.templates import learn_template
+from zabcheck.traces.readers.logs.templates import learn_template, merge_records
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
@@ -32,13 +31,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.readers.logs.lines import LayoutCache, LogLine
     from zabcheck.traces.readers.logs.routine_lines import Run
     from zabcheck.traces.readers.logs.templates import Template
-
-try:
-    from zabcheck.traces.readers.logs._templates import merge_records
-except ImportError:
-    CAN_MATCH_TEMPLATES = False
-else:
-    CAN_MATCH_TEMPLATES = True
 
 # A smaller chunk is parsed whole, which takes less time than compiling the keywords.
 MIN_SEARCHED_BYTES = 1 << 17
@@ -142,9 +134,10 @@ class _Scanner:
             if parser.open_records
             else (len(keyword_ends), self._merger.extend)
         )
-        merged = merge_records(
-            chunk, position, parser.number, keyword_ends, index, stop, templates, parse_minute, merge
-        )
+        ends = map(
+            keyword_ends.__getitem__, range(index, stop)
+        )  # a slice would copy the rest for each record
+        merged = merge_records(chunk, position, parser.number, ends, templates, merge)
         if merged is None:
             return None
         end, parser.number, run, wall = merged
@@ -163,11 +156,7 @@ class _Scanner:
     def _learn_template(self, chunk: bytes, start: int, end: int) -> None:
         """Try to learn from this line, if it has a header. Attempts become rarer, because some records never repeat."""
         count, layout = self._merger.parsed_count, self.parser.layouts.current
-        if (
-            CAN_MATCH_TEMPLATES
-            and count >= self._learn_at
-            and layout.match(chunk[start:end][:MAX_LINE_BYTES])
-        ):
+        if count >= self._learn_at and layout.match(chunk[start:end][:MAX_LINE_BYTES]):
             self._learn_at = count + 1 + count // 16
             template, known = learn_template(chunk, start, layout, self._merger), self._get_templates()
             if template and template not in known:

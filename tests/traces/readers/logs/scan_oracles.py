@@ -5,8 +5,6 @@ from collections import defaultdict
 from contextlib import ExitStack, contextmanager
 from unittest.mock import patch
 
-import pytest
-
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.event import SessionEstablished, Warned
@@ -16,8 +14,6 @@ from zabcheck.traces.readers.logs.parser import parse_server_log
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.repeats import RepeatFilter
 from zabcheck.traces.track import Track
-
-needs_extension = pytest.mark.skipif(not scanner.CAN_MATCH_TEMPLATES, reason="the C extension is not built")
 
 
 @contextmanager

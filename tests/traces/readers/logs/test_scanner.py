@@ -19,7 +19,6 @@ from tests.traces.layouts import FRONTS, LAYOUTS, NAMING, entries, relaid
 from tests.traces.readers.logs.scan_oracles import (
     assert_scan_matches_plain_reader,
     assert_skipping_changes_nothing,
-    needs_extension,
     scaled_down,
     split,
 )
@@ -205,7 +204,6 @@ def test_uncaught_error_has_the_time_of_a_skipped_line():
         ("HBase", "colours"),
     ],
 )
-@needs_extension
 def test_few_lines_are_parsed(layout, front):
     """More traffic adds almost no parsing, once the shapes of its routine records are known."""
     short, long = (relaid(add_traffic(5, count=count), layout, front) for count in (4000, 8000))
@@ -215,7 +213,6 @@ def test_few_lines_are_parsed(layout, front):
 
 
 @pytest.mark.slow
-@needs_extension
 def test_back_to_back_routine_records_are_not_parsed():
     short, long = (count_parsed_lines(disconnections(count).encode()) for count in (1000, 3000))
     assert long - short < 2000 * 3 / 10
