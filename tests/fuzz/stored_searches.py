@@ -46,12 +46,8 @@ def split_checkpoint(content):
 
 
 def join_checkpoint(signature, header, progress, states):
-    body = json.dumps(header).encode() + b"\n" + _pickle(progress) + states
+    body = json.dumps(header).encode() + b"\n" + pickle.dumps(progress, protocol=5) + states
     return signature + hashlib.sha256(body).digest() + body
-
-
-def _pickle(value):
-    return value if isinstance(value, bytes) else pickle.dumps(value, protocol=5)
 
 
 def read_checkpoint(query="commit"):
@@ -80,5 +76,5 @@ def resume_from_cache(parts, query="commit"):
 
 def run_with_tables(entry, query="commit"):
     """Run a query that finds ``entry``, a journal and a state count, as its cached tables."""
-    content, name = _pickle(entry), read_checkpoint(query)["header"]["table_key"]
+    content, name = pickle.dumps(entry, protocol=5), read_checkpoint(query)["header"]["table_key"]
     return _run_on_files(query, {f"zabcheck/tables/{name}": hashlib.sha256(content).digest() + content})

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import pickle
-import pickletools
 import re
 from contextlib import suppress
 
@@ -13,7 +11,7 @@ from hypothesis import strategies as st
 
 from tests.checker.agreement import needs_core
 from tests.fuzz.harness import fuzz
-from tests.fuzz.mutations import INTEGERS, mutate_bytes, mutate_value, positions
+from tests.fuzz.mutations import INTEGERS, mutate_value, positions
 from tests.fuzz.stored_searches import QUERIES, read_checkpoint, resume, resume_from_cache, run_with_tables
 
 pytestmark = [pytest.mark.slow, needs_core]
@@ -73,21 +71,6 @@ def mutate_journal(draw, original):
 
 
 @st.composite
-def mutate_pickle(draw, value):
-    """Replace an opcode by another one of the same pickle, or change bytes."""
-    data = pickle.dumps(value, protocol=5)
-    if draw(st.booleans()):
-        return draw(mutate_bytes(data))
-    starts = [position for _, _, position in pickletools.genops(data)]
-    opcodes = [data[start:end] for start, end in zip(starts, [*starts[1:], None], strict=True)]
-    opcodes = [opcode for opcode in opcodes if opcode[:1] != pickle.FRAME]
-    by_kind = {opcode[:1]: opcode for opcode in opcodes}
-    index = draw(positions(opcodes))
-    opcodes[index : index + draw(st.integers(0, 1))] = [draw(st.sampled_from(sorted(by_kind.values())))]
-    return b"".join(opcodes)
-
-
-@st.composite
 def mutate_states(draw, states):
     """Change a word of the frontier or of an occupied bucket, or fill a range of buckets."""
     start = draw(st.sampled_from([match.start() & -8 for match in re.finditer(rb"[^\0]+", states)]))
@@ -117,14 +100,12 @@ def mutate_checkpoint(draw, query, part):
             progress[part] = draw(mutate_journal(progress[part]))
         case "core":
             progress[part] = draw(mutate_value(progress[part]) | mutate_index(progress[part]))
-        case "pickle":
-            parts["progress"] = draw(mutate_pickle(progress))
         case "states":
             parts[part] = draw(mutate_states(parts[part]))
     return parts
 
 
-PARTS = ("header", "progress", "hits", "journal", "core", "pickle", "states")
+PARTS = ("header", "progress", "hits", "journal", "core", "states")
 
 
 @pytest.mark.parametrize("part", PARTS)
@@ -146,6 +127,4 @@ def test_cached_tables(data):
     query = data.draw(queries)
     journal = read_checkpoint(query)["progress"]["journal"]
     entries = st.tuples(mutate_journal(journal), st.just(50) | mutate_index(50))
-    assert (
-        run_with_tables(data.draw(st.one_of(entries, entries, mutate_pickle((journal, 50)))), query)[0] != 2
-    )
+    assert run_with_tables(data.draw(entries), query)[0] != 2

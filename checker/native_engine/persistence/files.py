@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import pickle
-import struct
 import sys
 from enum import Enum
 from typing import IO, TYPE_CHECKING, Any
@@ -15,14 +14,13 @@ from zabcheck.checker.dsl.erased import Erased
 from zabcheck.checker.dsl.process import Answer, Task
 from zabcheck.checker.dsl.values import LEAF_TYPES, Exact, Id, get_stable_class_name
 from zabcheck.checker.errors import SHAPE_ERRORS
-from zabcheck.checker.native_engine.persistence.pickle_reader import PickleReader
 from zabcheck.checker.native_engine.source_dependencies import find_model_modules
 from zabcheck.checker.native_engine.state_layout import Layout
 
 if TYPE_CHECKING:
     from zabcheck.checker.dsl.model import Model
 
-UNPICKLING_ERRORS = (pickle.UnpicklingError, struct.error, *SHAPE_ERRORS)
+UNPICKLING_ERRORS = (pickle.UnpicklingError, EOFError, *SHAPE_ERRORS)
 CHECKER_CLASSES = (Layout, Id, Exact, Kept, Task, Answer, Erased)
 
 
@@ -31,7 +29,14 @@ class _Features:
     """Stands in for a cached attribute that the scopes of ZooKeeper had up to release 0.7.0. Nothing reads it."""
 
 
-class ValueUnpickler(PickleReader):
+class DataUnpickler(pickle.Unpickler):
+    """An unpickler of plain data, which resolves no name."""
+
+    def find_class(self, module: str, name: str) -> Any:
+        raise pickle.UnpicklingError(f"{module}.{name} is not a class of the model")
+
+
+class ValueUnpickler(DataUnpickler):
     """An unpickler that instantiates only the value classes of one model, and imports nothing."""
 
     def __init__(self, file: IO[bytes], model: Model[Any] | None) -> None:

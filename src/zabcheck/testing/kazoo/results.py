@@ -7,7 +7,7 @@ import pickle
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.native_engine.persistence.pickle_reader import PickleReader
+from zabcheck.checker.native_engine.persistence.files import DataUnpickler
 from zabcheck.testing.kazoo.process import KazooProcess
 
 if TYPE_CHECKING:
@@ -37,4 +37,4 @@ class ReturningProcess(KazooProcess):
         pickled = task.answers[0].value
         if pickled in self._own_pickles:
             return pickle.loads(pickled)  # noqa: S301 - pickled by this process
-        return PickleReader(io.BytesIO(pickled)).load()  # accepts only plain data
+        return DataUnpickler(io.BytesIO(pickled)).load()
