@@ -15,6 +15,7 @@ from zabcheck.format_versions import (
 )
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import escape_unprintable, read_whole
+from zabcheck.formats.text import decode, refuse_wide_text
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
@@ -49,8 +50,10 @@ def check_and_drop_markers(
 
 
 def _read_gaps(marker: Source, read_disks: list[set[int]]) -> list[str]:
+    content = read_whole(marker, CONFIG_FILE_SIZE)
+    refuse_wide_text(marker.name, content)
     try:
-        fields = json.loads(read_whole(marker, CONFIG_FILE_SIZE))
+        fields = json.loads(decode(content))
         version = fields[ARCHIVE.key]
     except ValueError, LookupError, TypeError, RecursionError:
         version = None

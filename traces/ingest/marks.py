@@ -1,6 +1,7 @@
 """The marks of every kind of evidence. A file that bears them, but that no reader accepts, rules out a pass.
 
-The marks are looser than the readers' tests, so that they survive a cut, an unknown layout, compression, and UTF-16.
+The marks are looser than the readers' tests, so that they survive a cut, an unknown layout, compression, and
+UTF-16 within another file.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Timestamps decide if they can be decoded. Names decide the rest.
 
 Such a file is cut short, binary, or compressed other than by gzip. Hidden files, GC and audit logs, and older rotations
-do not count. Garbage at the end of a large log can go unnoticed if the log is gzipped, archived or in UTF-16.
+do not count. Garbage at the end of a large log can go unnoticed if the log is gzipped or archived.
 """
 
 from __future__ import annotations
@@ -187,7 +187,7 @@ def _find_last_time(logs: Iterable[ServerLog]) -> float:
 def _describe_unread_end(log: ServerLog) -> str | None:
     """Return the reason why the end of a file cannot be split into log lines, if there is one.
 
-    This skips a gzipped log over 2 MiB, and a log over 32 MiB that is archived or in an encoding such as UTF-16.
+    This skips a gzipped log over 2 MiB, and a log over 32 MiB that is archived or has CR line ends.
     """
     tail = b""
     with suppress(UnreadableError), log.open() as stream:  # reported when the log is parsed

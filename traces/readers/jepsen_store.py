@@ -16,7 +16,7 @@ from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.input_limits import JEPSEN_HISTORY_SIZE
 from zabcheck.traces.readers.jepsen import read_jepsen_history
 from zabcheck.traces.readers.jepsen_format import LOGGER, STORE_NAME_PATTERN, JepsenFormat
-from zabcheck.traces.readers.logs.encodings import open_as_utf8
+from zabcheck.traces.readers.logs.saved_forms import open_as_lines
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -79,7 +79,7 @@ def _count_results(source: Source, form: JepsenFormat) -> int:
     """Return the number of ``ok`` and ``fail`` entries, without parsing them."""
     for pattern in RESULT_PATTERNS[form]:
         count = 0
-        with open_as_utf8(source) as stream:
+        with open_as_lines(source) as stream:
             while chunk := stream.read(CHUNK_SIZE) + stream.readline(JEPSEN_HISTORY_SIZE.maximum):
                 count += len(re.findall(pattern.encode(), chunk))
         if count:

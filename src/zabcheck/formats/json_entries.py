@@ -9,13 +9,13 @@ from __future__ import annotations
 import io
 import json
 import re
-from codecs import BOM_UTF8
 from contextlib import suppress
 from itertools import chain, count, dropwhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.json_lines import strip_padding
+from zabcheck.formats.text import strip_byte_order_mark
 from zabcheck.input_limits import JSON_DOCUMENT_SIZE, JSON_LINE_LENGTH
 
 if TYPE_CHECKING:
@@ -84,7 +84,7 @@ def _read_bounded_lines(stream: io.IOBase, name: str) -> Iterator[bytes]:
         if not line:
             return
         if len(line) > MAX_LINE_BYTES:
-            if not line.removeprefix(BOM_UTF8).lstrip().startswith(b"["):
+            if not strip_byte_order_mark(line).lstrip().startswith(b"["):
                 raise UnreadableError(name, f"line {number}", JSON_LINE_LENGTH.describe_excess("the line"))
             if not line.endswith(b"\n"):
                 line += stream.readline(JSON_DOCUMENT_SIZE.maximum)
@@ -94,7 +94,7 @@ def _read_bounded_lines(stream: io.IOBase, name: str) -> Iterator[bytes]:
 def _skip_comments(lines: Iterable[bytes]) -> Iterator[Entry]:
     """Yield the lines that are neither blank nor comments."""
     for number, line in enumerate(lines, 1):
-        text = strip_padding(line).removeprefix(BOM_UTF8).lstrip()
+        text = strip_byte_order_mark(strip_padding(line)).lstrip()
         if text and not text.startswith(COMMENT_PREFIXES):
             yield Entry("line", number, text)
 

@@ -7,7 +7,8 @@ object is one. A complete line counts. A line that is *cut off* never does, and 
 from __future__ import annotations
 
 import re
-from codecs import BOM_UTF8
+
+from zabcheck.formats.text import strip_byte_order_mark
 
 CUT_LINE_HINT = "if the writer was killed in the middle of this line, delete it"
 # A string, which may lack its end, or a brace.
@@ -52,4 +53,4 @@ def strip_text_padding(text: str) -> str:
 
 
 def _opens_object(line: bytes) -> bool:
-    return line.removeprefix(BOM_UTF8).lstrip().startswith(b"{")
+    return strip_byte_order_mark(line).lstrip().startswith(b"{")

@@ -14,6 +14,7 @@ from zabcheck import __version__
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY, FormatVersionError
+from zabcheck.formats.text import decode, refuse_wide_text
 from zabcheck.input_limits import GATE_FILE_SIZE, GATE_NESTING
 
 if TYPE_CHECKING:
@@ -139,12 +140,14 @@ def read_gate_file(path: Path) -> GateFile:
 
 def _read_text(path: Path) -> str:
     """Read a gate file, which may be a pipe or a device, up to its size limit."""
-    with path.open(encoding="utf-8-sig") as file:
-        text = file.read(GATE_FILE_SIZE.maximum + 1)
-    if len(text) > GATE_FILE_SIZE.maximum:
+    with path.open("rb") as file:
+        content = file.read(GATE_FILE_SIZE.maximum + 1)
+    refuse_wide_text(str(path), content)
+    if len(content) > GATE_FILE_SIZE.maximum:
         raise UsageError(
             f"{path}:1: {GATE_FILE_SIZE.describe_excess('the file')}", hint="split it into several gate files"
         )
+    text = decode(content, "strict").replace("\r\n", "\n")
     if LONG_KEY_PATTERN.search(text):  # `tomllib` takes quadratic time and memory for a dotted key
         raise UsageError(f"{path}:1: {GATE_NESTING.describe_excess('a dotted key')}")
     return text

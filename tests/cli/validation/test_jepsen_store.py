@@ -116,8 +116,10 @@ def test_each_layout_is_a_copy_of_the_same_history(form):
     assert not api.validate(write_files({"history.edn": exact, name: other})).history.unfinished
 
 
-def test_utf_16_needs_no_byte_order_mark():
-    assert api.validate(write_files({"ops.edn": INVALID.encode("utf-16-le")})).verdict == "violates"
+def test_utf_16_without_a_byte_order_mark_is_refused():
+    outcome = api.validate(write_files({"ops.edn": INVALID.encode("utf-16-le")}))
+    assert outcome.verdict == "inconclusive"
+    assert any("UTF-16" in each.detail for each in outcome.problems)
 
 
 def test_other_files_are_not_histories(zabcheck):

@@ -57,10 +57,9 @@ def test_the_marker_does_not_change_the_result(capsys, arguments):
     ("suffix", "content"),
     [
         ("", CURRENT.replace("\n", "\r\n").encode("utf-8-sig")),
-        ("", CURRENT.encode("utf-16")),
         (".gz", gzip.compress(CURRENT.encode())),
     ],
-    ids=["bom", "utf-16", "gzip"],
+    ids=["bom", "gzip"],
 )
 def test_a_marker_that_was_saved_again_is_read(capsys, suffix, content):
     unmarked = validate(capsys, "recording")

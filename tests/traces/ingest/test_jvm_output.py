@@ -16,7 +16,7 @@ def recording(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig"])
 @pytest.mark.parametrize(
     "output",
     [KILLED, f"Terminating due to {ERROR}\r\n", f'Exception in thread "main" {ERROR}\n\tat A.b(A.java:1)\n'],

@@ -63,14 +63,14 @@ SAMPLES = {
     Kind.CAPTURE: ("peers.pcap", b"tcpdump: permission denied\n"),
     Kind.DATA_FILE: ("s1/backup.xz", lzma.compress(HEADER_BYTES)),
     Kind.ARCHIVE: ("more.tar.gpg", bytes(range(256))),
-    Kind.EVENT_FILE: ("events.txt", write_lines(TWO_LEADERS).encode("utf-16")),
+    Kind.EVENT_FILE: ("events.txt", BANNER.encode() + write_lines(TWO_LEADERS).encode("utf-16")),
     Kind.CLIENT_HISTORY: ("ops.txt", repr(HISTORY).encode()),
     Kind.JEPSEN_HISTORY: ("ops.txt", b"# run 7\n0\t:invoke\t:write\t1\n"),
     Kind.STEP_LOG: ("steps.jsonl", b'{"action": "grant", "args": {"client": 1}}\n'),
     Kind.ITF_TRACE: ("trace.txt", b'$ cat trace\n{"vars": ["a"], "states": [{"a": 1}]}\n'),
     Kind.SERVER_LOG: ("s1/copy.txt", b"\1\0" + LOG_LINE.encode()),
     Kind.PROBE: ("s1/session.txt", b"$ ssh a\n" * 10 + b"Mode: leader\n"),
-    Kind.CONFIGURATION: ("s1/zoo.cfg", "server.1=a:2888:3888\n".encode("utf-16")),
+    Kind.CONFIGURATION: ("s1/zoo.txt", b"server.1=a:2888:3888\n"),
 }
 each_entries = pytest.mark.parametrize("entries", [HISTORY, TWO_LEADERS], ids=["history", "events"])
 

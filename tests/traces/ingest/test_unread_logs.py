@@ -31,8 +31,6 @@ READABLE = {
     "CR": ("", OUTAGE.replace(b"\n", b"\r")),
     "hole and CR": ("", HOLE + OUTAGE.replace(b"\n", b"\r")),
     "CR CR LF": ("", OUTAGE.replace(b"\n", b"\r\r\n")),
-    "UTF-16 and CR": ("", OUTAGE.decode().replace("\n", "\r").encode("utf-16")),
-    **{name: ("", OUTAGE.decode().encode(name)) for name in ("utf-16-le", "utf-16-be", "utf-32")},
 }
 UNREADABLE = {
     "xz": (".xz", lzma.compress(OUTAGE), "compressed with xz; decompress it"),
@@ -234,7 +232,6 @@ def test_current_file_stays_last_after_a_clock_step(home):
 
 DAMAGED_ENDS = {
     "UTF-16 after UTF-8": HEALTHY + OUTAGE.decode().encode("utf-16-le"),
-    "UTF-8 after UTF-16": HEALTHY.decode().encode("utf-16") + OUTAGE,
     "CR after LF": HEALTHY + b"\tat x\n" * 4000 + OUTAGE.replace(b"\n", b"\r"),
     "gzip after text": HEALTHY + gzip.compress(OUTAGE),
     "NUL": HEALTHY + bytes(500),

@@ -37,7 +37,7 @@ def read(*outputs: str) -> ServerReports:
     "content",
     [
         format_srvr().encode(),
-        format_srvr().replace("\n", "\r\n").encode("utf-16"),
+        format_srvr().replace("\n", "\r\n").encode("utf-8-sig"),
         f"$ echo srvr | nc localhost 2181\n{format_srvr()}".encode(),
         format_srvr()
         .replace("Latency", "Clients:\n" + " /10.0.0.1:1[1](queued=0)\n" * 9 + "\nLatency")
@@ -193,7 +193,7 @@ UNKNOWN_OUTPUTS = {
 )
 def test_reads_a_failed_probe(mode: ServerMode, error: ProbeError, output: str) -> None:
     windows = output.replace("\n", "\r\n")
-    for content in (output.encode(), windows.encode("utf-8-sig"), windows.encode("utf-16")):
+    for content in (output.encode(), windows.encode("utf-8-sig")):
         assert is_server_report(content, "srvr.txt" if mode is ServerMode.UNKNOWN else "zk1.txt")
         (report,) = read_server_reports({1: [source_from_bytes("srvr.txt", content)]}).reports
         assert (report.mode, report.error) == (mode, error)

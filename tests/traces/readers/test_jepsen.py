@@ -77,7 +77,7 @@ def write_edn(*entries):
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("encoding", "line_end"),
-    [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r"), ("utf-16-le", "\r\n"), ("utf-16-be", "\n")],
+    [("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-8", "\r")],
 )
 @pytest.mark.parametrize("form", FORMS)
 def test_every_form_gives_the_same_operations(form, encoding, line_end):

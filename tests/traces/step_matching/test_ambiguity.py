@@ -448,7 +448,6 @@ STEP = json.dumps(step("get", 2)).encode()
         ("b.jsonl.xz", lzma.compress(STEP), True),
         ("b.bz2", bz2.compress(STEP), True),
         ("b.jsonl.zst", b"damaged", True),
-        ("b.txt", STEP.decode().encode("utf-16"), True),
         ("b.tar.xz", "archive", True),
         ("b.jsonl", "broken link", True),
         ("gc.log.xz", lzma.compress(b"Pause Young 3 ms"), False),

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Literal
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE, Source
 from zabcheck.traces.readers.logs.chunks import open_reversed, read_chunks
-from zabcheck.traces.readers.logs.encodings import open_as_utf8
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, LogLine, parse_lines, read_log_lines
 from zabcheck.traces.readers.logs.parser import STARTUP_MESSAGES, extract_server_id
 from zabcheck.traces.readers.logs.patterns import READING_CONFIG_MESSAGE, match_message
+from zabcheck.traces.readers.logs.saved_forms import open_as_lines
 from zabcheck.traces.readers.logs.scanner import scan_chunks
 from zabcheck.traces.readers.logs.scans import LogScan
 
@@ -69,8 +69,8 @@ class ServerLog(Source):
 
     @classmethod
     def from_source(cls, source: Source) -> ServerLog:
-        """Wrap a whole file as one log, transcoded to UTF-8 if necessary."""
-        return cls(source.name, source.size, partial(open_as_utf8, source), progress=source.progress)
+        """Wrap a whole file as one log."""
+        return cls(source.name, source.size, partial(open_as_lines, source), progress=source.progress)
 
     def read_lines(self, classes: Container[bytes] | None = None) -> Iterator[LogLine]:
         """Parse every line, and yield this server's, oldest first, optionally only those logged by ``classes``."""

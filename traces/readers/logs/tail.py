@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, BinaryIO
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
-from zabcheck.traces.readers.logs.encodings import strip_hole
 from zabcheck.traces.readers.logs.json_layout import is_complete_json_line
 from zabcheck.traces.readers.logs.lines import LayoutCache, read_log_lines
 from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
+from zabcheck.traces.readers.logs.saved_forms import strip_hole
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

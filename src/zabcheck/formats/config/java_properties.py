@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats import java_compat
+from zabcheck.formats.text import refuse_wide_text
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
@@ -72,6 +73,7 @@ def load_properties(path: Path) -> dict[str, JavaProperty]:
         raise UsageError(f"cannot read {path}: {reason}") from error
     if len(content) > MAX_FILE_SIZE:
         raise UsageError(CONFIG_FILE_SIZE.describe_excess(str(path)))
+    refuse_wide_text(str(path), content)
     return parse_properties(content.decode("latin-1"), str(path))
 
 

@@ -147,7 +147,7 @@ EXPORTS = {
     "Grafana CSV": lambda entries: (
         "\ufeffsep=;\r\n" + grafana_csv(split_traces(entries)[::-1], delimiter=";")
     ),
-    "Grafana CSV for Excel": lambda entries: grafana_csv(entries[::-1], delimiter="\t").encode("utf-16"),
+    "Grafana CSV for Excel": lambda entries: grafana_csv(entries[::-1], delimiter="\t").encode("utf-8-sig"),
     "Grafana JSON": lambda entries: json.dumps(
         [{"line": e.text, "timestamp": f"{e.millis}000000", "fields": {"pod": e.pod}} for e in entries[::-1]]
     ),

@@ -89,9 +89,9 @@ def test_infers_any_field_order(seed: int) -> None:
 
 
 @pytest.mark.slow
-def test_reads_utf_16_and_newest_first_files() -> None:
+def test_reads_marked_and_newest_first_files() -> None:
     lines = relaid(SHORT, "upstream")
-    (log,) = split_server_logs(make_source(lines, "utf-16"))
+    (log,) = split_server_logs(make_source(lines, "utf-8-sig"))
     assert_same(log, SHORT)
     (log,) = split_server_logs(make_source(reversed(lines)))
     assert log.newest_first

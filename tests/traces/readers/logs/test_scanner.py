@@ -124,7 +124,7 @@ def test_concatenated_logs_whose_ends_name_no_other_server():
     "save",
     [
         lambda lines: encode(reversed(lines)),
-        lambda lines: encode(lines).decode().encode("utf-16"),
+        lambda lines: encode(lines).decode().encode("utf-8-sig"),
         lambda lines: encode(lines).replace(b"\n", b"\r\n"),
         lambda lines: encode(lines)[:-20],
         lambda lines: encode(chain(*zip(lines, lines, strict=True))),
@@ -138,7 +138,7 @@ def test_concatenated_logs_whose_ends_name_no_other_server():
     ],
     ids=[
         "reversed",
-        "UTF-16",
+        "byte order mark",
         "CRLF",
         "cut",
         "doubled",

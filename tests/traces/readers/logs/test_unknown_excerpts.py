@@ -73,7 +73,7 @@ def test_error_that_only_a_server_throws_needs_no_frame(tmp_path):
 def test_innermost_cause_is_quoted(tmp_path):
     outer = format_trace("java.lang.RuntimeException: failed", f"{PACKAGE}.ZooKeeperServerMain.runFromConfig")
     inner = format_trace("Caused by: java.net.BindException: Address already in use", "java.net.Net.bind")
-    (tmp_path / "paste.txt").write_text(f"{outer}\t... 4 more\n{inner}", encoding="utf-16")
+    (tmp_path / "paste.txt").write_text(f"{outer}\t... 4 more\n{inner}", encoding="utf-8-sig")
     outcome = validate(tmp_path / "paste.txt")
     assert (outcome.status, outcome.disruptions[0].errors[0].reason) == ("outage", "Address already in use")
 
