@@ -6,21 +6,16 @@ meets and reports any error itself.
 
 from __future__ import annotations
 
-import gc
-import multiprocessing
-import signal
-import warnings
 from contextlib import ExitStack, contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import POLL_INTERVAL
-from zabcheck.child_process import exit_with_parent
+from zabcheck.worker import Worker
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from multiprocessing.connection import Connection
-
-_SIGNALS = signal.SIGINT, signal.SIGTERM
 
 
 class Workers[T]:
@@ -33,29 +28,13 @@ class Workers[T]:
     @contextmanager
     def start(self, compute: Callable[[int], T], count: int) -> Iterator[None]:
         """Run ``count`` processes until the block ends."""
-        context = multiprocessing.get_context("fork")
         self._connections = [None] * count
         with ExitStack() as cleanup:
-            # Until a child has its own handlers, a signal would run those of this process.
-            mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
-            try:
+            with suppress(OSError):  # the system has no further process or descriptor
                 for index in range(count):
-                    connection, child_end = context.Pipe(duplex=False)
-                    cleanup.enter_context(connection)
-                    process = context.Process(
-                        target=_work, args=(compute, self._items[index::count], child_end)
-                    )
-                    with child_end, warnings.catch_warnings():
-                        # Python warns if the process has other threads. The child needs none of their locks.
-                        warnings.simplefilter("ignore", DeprecationWarning)
-                        process.start()
-                    cleanup.callback(process.join)
-                    cleanup.callback(process.kill)
-                    self._connections[index] = connection
-            except OSError:  # the system has no further process or descriptor
-                pass
-            finally:
-                signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+                    worker = Worker(partial(_work, compute, self._items[index::count]))
+                    cleanup.callback(worker.stop)
+                    self._connections[index] = worker.connection
             yield
 
     def receive(self, item: int, poll: Callable[[], None]) -> T | None:
@@ -73,8 +52,6 @@ class Workers[T]:
 
 
 def _work(compute: Callable[[int], object], items: range, connection: Connection) -> None:
-    gc.freeze()  # a collection would copy the pages that are shared with the parent
     with suppress(BaseException):
-        exit_with_parent(multiprocessing.parent_process().sentinel)  # type: ignore[union-attr]
         for item in items:  # the signals stay blocked, because the main process decides what they mean
             connection.send(compute(item))

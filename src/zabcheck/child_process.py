@@ -1,10 +1,9 @@
-"""Starts zabcheck's Python subprocesses so that they import no code from their working directory, and ends them."""
+"""Starts zabcheck's Python subprocesses so that they import no code from their working directory."""
 
 from __future__ import annotations
 
 import os
 import sys
-import threading
 from pathlib import Path
 
 # Without -P, the working directory would precede the standard library on the module search path.
@@ -23,16 +22,6 @@ def build_environment() -> dict[str, str]:
         entries.insert(0, source_root)
     search_path = {"PYTHONPATH": os.pathsep.join(entries)} if "PYTHONPATH" in os.environ or entries else {}
     return {**os.environ, "PYTHONHASHSEED": "0", **search_path}
-
-
-def exit_with_parent(pipe: int) -> None:
-    """Exit as soon as ``pipe`` is closed. The parent holds its write end, so this works even after SIGKILL."""
-
-    def watch() -> None:
-        os.read(pipe, 1)
-        os._exit(1)
-
-    threading.Thread(target=watch, daemon=True).start()
 
 
 def describe_exit(status: int) -> str:

@@ -166,7 +166,7 @@ class ModelImports:
     @contextmanager
     def _use_own_modules(self) -> Iterator[None]:
         """Replace the modules that are not this model's in ``sys.modules`` by its private ones."""
-        names = (*self._list_foreign(), *self._list_contested(), *self._private)
+        names = chain(self._list_foreign(), self._list_contested(), self._private)
         replaced = set() if is_own_process() else self._add_importers(set(map(_get_top_name, names)))
         hidden = _take_modules(replaced)
         sys.modules.update(self._private)
@@ -356,7 +356,7 @@ def _group_by_top_name(directories: Iterable[str]) -> dict[str, list[str]]:
 
 def _list_directory(directory: str) -> list[str]:
     try:
-        return [each.name for each in Path(directory).iterdir()]
+        return os.listdir(directory or ".")  # noqa: PTH208 - several times faster
     except OSError:
         return []
 
@@ -397,7 +397,8 @@ def _parse_all_imports(source: bytes) -> tuple[tuple[int, tuple[str, ...]], ...]
 
 def _take_modules(tops: set[str]) -> dict[str, ModuleType]:
     """Remove the modules with these top-level names from ``sys.modules``, and return them."""
-    return {name: sys.modules.pop(name) for name in list(sys.modules) if _get_top_name(name) in tops}
+    names = list(sys.modules) if tops else []
+    return {name: sys.modules.pop(name) for name in names if _get_top_name(name) in tops}
 
 
 def _remove_from_path(entries: Iterable[str]) -> list[str]:

@@ -15,8 +15,8 @@ from rich.progress import MofNCompleteColumn, Progress
 from tests.simulation.mutants import MUTANTS_FILE
 from tests.simulation.plans import draw_plan, shrink_plan
 from tests.simulation.runs import RECORDING, run_plan
-from zabcheck.child_process import exit_with_parent
 from zabcheck.model.zookeeper.catalog.versions import FIXED
+from zabcheck.worker import exit_with_parent
 
 COVERAGE = ("failover", "TRUNC", "SNAP", "power loss of a quorum", "refusal on a torn log")
 RUNS_PER_LOG_LINE = 100
@@ -33,16 +33,12 @@ def try_seed(seed, release):
     return try_plan(draw_plan(seed), release)
 
 
-def start_worker():
-    exit_with_parent(multiprocessing.parent_process().sentinel)
-
-
 def run_seeds(options):
     """Return the exit code."""
     seeds = range(options.seed, options.seed + options.runs)
     console.print(f"seeds {seeds[0]} to {seeds[-1]}")
     failed, covered, runs = [], Counter(), 0
-    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork"), start_worker) as pool:
+    with ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork"), exit_with_parent) as pool:
         # The workers are forked here, before the progress bar starts its thread.
         reports = pool.map(partial(try_seed, release=options.release), seeds)
         columns = *Progress.get_default_columns(), MofNCompleteColumn()

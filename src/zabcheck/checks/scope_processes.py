@@ -9,13 +9,11 @@ main process, which has all the memory and reports errors as usual.
 
 from __future__ import annotations
 
-import gc
 import io
-import multiprocessing
 import signal
-import warnings
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from multiprocessing.connection import wait
 from typing import TYPE_CHECKING
 
@@ -28,13 +26,13 @@ from zabcheck.checker.native_engine.mpi import MpiWorld
 from zabcheck.checker.result import Progress
 from zabcheck.checker.run import native_available
 from zabcheck.checks.suite import ends_suite
-from zabcheck.child_process import describe_exit, exit_with_parent
+from zabcheck.child_process import describe_exit
 from zabcheck.own_process import can_fork
+from zabcheck.worker import Worker, unblock_signals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from multiprocessing.connection import Connection
-    from multiprocessing.process import BaseProcess
 
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.checker.exploration.query import Query
@@ -42,7 +40,6 @@ if TYPE_CHECKING:
 
 # Bytes that suffice for any built-in scope.
 MIN_PROCESS_MEMORY = 512 << 20
-_SIGNALS = signal.SIGINT, signal.SIGTERM
 # The main process would get no further.
 _FINAL_CAUSES = StopCause.INTERRUPTED, StopCause.TIME_LIMIT, StopCause.BOUND, StopCause.WALKS_FINISHED
 
@@ -60,7 +57,7 @@ class Job:
 @dataclass
 class _Child:
     number: int
-    process: BaseProcess
+    worker: Worker
     progress: Progress
 
 
@@ -108,7 +105,7 @@ class ScopeProcesses:
                     self._waiting.clear()
                     if stop.stop_reason.cause is not StopCause.TIME_LIMIT:  # they know the deadline
                         for child in self._running.values():
-                            child.process.terminate()
+                            child.worker.process.terminate()
                 ready = wait(list(self._running), POLL_INTERVAL)
                 for connection in list(self._running):
                     if connection in ready and connection in self._running:
@@ -118,25 +115,16 @@ class ScopeProcesses:
         return self._results
 
     def _start(self, number: int) -> None:
-        job, context = self._jobs[number], multiprocessing.get_context("fork")
+        job = self._jobs[number]
         options = job.query.options
         limits = replace(options.limits, memory=self._memory_share)
         workers = options.workers if job.uses_threads else 1
         query = replace(job.query, options=replace(options, limits=limits, workers=workers))
-        # Until the child has its own handlers, a signal would run those of this process.
-        mask = signal.pthread_sigmask(signal.SIG_BLOCK, _SIGNALS)
         try:
-            connection, child_end = context.Pipe()
-            process = context.Process(target=_work, args=(replace(job, query=query), child_end))
-            with child_end, warnings.catch_warnings():
-                # Python warns if the process has other threads. The child needs none of their locks.
-                warnings.simplefilter("ignore", DeprecationWarning)
-                process.start()
-            self._running[connection] = _Child(number, process, Progress())
+            worker = Worker(partial(_work, replace(job, query=query)))
+            self._running[worker.connection] = _Child(number, worker, Progress())
         except OSError:  # the system has no further process or descriptor
             self._waiting.clear()
-        finally:
-            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
 
     def _receive(self, connection: Connection) -> None:
         """Answer a child's progress with its number of threads, or else take its result and end it."""
@@ -144,8 +132,8 @@ class ScopeProcesses:
         try:
             message = connection.recv()
         except EOFError, OSError:
-            child.process.join()
-            detail = f"the process of this search {describe_exit(child.process.exitcode or 0)}"
+            child.worker.process.join()
+            detail = f"the process of this search {describe_exit(child.worker.process.exitcode or 0)}"
             reason, query = StopReason(StopCause.OTHER, detail=detail), self._jobs[child.number].query
             message = build_unstarted_result(query, None, reason, child.progress.seconds)
             message = replace(message, subject=query.subject, chosen=query.chosen)
@@ -177,11 +165,7 @@ class ScopeProcesses:
                 self._end(connection)
 
     def _end(self, connection: Connection) -> None:
-        process = self._running[connection].process
-        process.kill()
-        process.join()
-        del self._running[connection]
-        connection.close()
+        self._running.pop(connection).worker.stop()
 
 
 def _prepare_fork(query: Query) -> None:
@@ -206,15 +190,13 @@ def _work(job: Job, connection: Connection) -> None:
         while connection.poll():
             _core.limit_threads(connection.recv())
 
-    gc.freeze()  # a collection would copy the pages that are shared with the parent
     _core.limit_threads(1)
     try:
-        exit_with_parent(multiprocessing.parent_process().sentinel)  # type: ignore[union-attr]
         with enforce_limits(job.query.options.limits):
             # Ctrl-C reaches the whole process group, and the main process decides what it means.
             signal.signal(signal.SIGINT, signal.SIG_IGN)
             signal.signal(signal.SIGTERM, lambda *_: request_stop())
-            signal.pthread_sigmask(signal.SIG_UNBLOCK, _SIGNALS)
+            unblock_signals()
             result = job.run(job.query.with_progress_listener(on_progress))
             is_final = result.stop_reason is None or result.stop_reason.cause in _FINAL_CAUSES
             signal.signal(signal.SIGTERM, signal.SIG_IGN)

@@ -3,7 +3,6 @@
 import html
 import json
 import re
-import subprocess
 import sys
 from concurrent.futures import Executor, Future
 from contextlib import contextmanager
@@ -34,15 +33,12 @@ class _MainThreadExecutor(Executor):
 def run_checks_in_process():
     """Let the gate run its checks in this process, because starting Python costs many times more than a check."""
 
-    def start(command, **_):
-        with mock.patch.object(process, "exit_with_parent"), mock.patch.object(sys, "path", [*sys.path]):
-            writes_no_bytecode = sys.dont_write_bytecode
-            exit_code = process._run(*command[command.index(process.__name__) + 1 :])  # noqa: SLF001 - its main function
-            sys.dont_write_bytecode = writes_no_bytecode
-        return mock.Mock(returncode=exit_code, communicate=lambda: ("", ""))
+    def run(request):
+        with mock.patch.object(sys, "path", [*sys.path]), mock.patch.object(sys, "dont_write_bytecode"):
+            return process.run_check(request)
 
     with (
-        mock.patch("zabcheck.gate.runner.subprocess", mock.Mock(subprocess, Popen=start)),
+        mock.patch("zabcheck.gate.runner.ForkServer", return_value=mock.Mock(run=run)),
         mock.patch("zabcheck.gate.runner.ThreadPoolExecutor", return_value=_MainThreadExecutor()),
     ):
         yield

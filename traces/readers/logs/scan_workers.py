@@ -6,12 +6,10 @@ fails in any way, such as on an unreadable file, the main process repeats what i
 
 from __future__ import annotations
 
-import os
-import signal
-import warnings
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, NoReturn
+from functools import partial
+from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import count_usable_cpus, read_current_memory
 from zabcheck.checker.exploration.watchdog import get_memory_limit
@@ -24,6 +22,7 @@ if TYPE_CHECKING:
     from multiprocessing.connection import Connection
 
     from zabcheck.traces.readers.logs.scans import LogScan
+    from zabcheck.worker import Worker
 
 # Less is scanned sooner than processes are started.
 MIN_TOTAL_BYTES = 4 << 20
@@ -34,8 +33,8 @@ WAIT_SECONDS = 0.1
 
 
 @dataclass
-class _Worker:
-    pid: int
+class _Share:
+    worker: Worker
     # Those not yet complete, in the order in which it runs them.
     scans: list[LogScan]
 
@@ -72,18 +71,13 @@ def _count_workers() -> int:
 
 class _Pool:
     def __init__(self) -> None:
-        self._workers: dict[Connection, _Worker] = {}
+        self._workers: dict[Connection, _Share] = {}
 
     def start(self, scans: list[LogScan]) -> None:
-        from multiprocessing.connection import Pipe  # noqa: PLC0415 - slow to load
+        from zabcheck.worker import Worker  # noqa: PLC0415 - slow to load
 
-        receiver, sender = Pipe(duplex=False)
-        with sender, warnings.catch_warnings():
-            # Python warns if the process has other threads. A worker needs none of their locks.
-            warnings.simplefilter("ignore", DeprecationWarning)
-            if not (pid := os.fork()):
-                _work(scans, sender, [receiver, *self._workers])
-        self._workers[receiver] = _Worker(pid, scans)
+        worker = Worker(partial(_work, scans))
+        self._workers[worker.connection] = _Share(worker, scans)
         for scan in scans:
             scan.wait_for_worker = self._receive
 
@@ -110,26 +104,16 @@ class _Pool:
                 raise
 
     def _remove(self, receiver: Connection) -> None:
-        worker = self._workers.pop(receiver)
-        for scan in worker.scans:
+        share = self._workers.pop(receiver)
+        for scan in share.scans:
             scan.wait_for_worker = None
-        receiver.close()
-        with suppress(OSError):  # the program may reap its children itself
-            if not os.waitpid(worker.pid, os.WNOHANG)[0]:
-                os.kill(worker.pid, signal.SIGKILL)
-                os.waitpid(worker.pid, 0)
+        share.worker.stop()
 
 
-def _work(scans: Sequence[LogScan], sender: Connection, receivers: Sequence[Connection]) -> NoReturn:
-    """Send each scan's frames, followed by an empty message. Sending fails once the main process has ended."""
-    try:
-        for receiver in receivers:
-            receiver.close()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, signal.SIG_DFL)
+def _work(scans: Sequence[LogScan], sender: Connection) -> None:
+    """Send each scan's frames, followed by an empty message."""
+    with suppress(BaseException):  # the main process meets the same error
         for scan in scans:
             for frame in scan.produce_frames():
                 sender.send_bytes(frame)
             sender.send_bytes(b"")
-    finally:
-        os._exit(0)
