@@ -1,6 +1,6 @@
 """Incremental validation of logs that are still being written (``validate --follow``).
 
-The rules keep little state, so an interim outcome is computed by finishing a deep copy of them.
+An interim outcome is computed by finishing a deep copy of the rules, so its cost grows with the number of elections.
 """
 
 from __future__ import annotations

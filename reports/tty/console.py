@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, TextIO
 
 from rich.cells import cell_len
 from rich.console import Console
-from rich.segment import Segment
+from rich.segment import Segment, Segments
 from rich.text import Text
 
 from zabcheck.reports.text.job_log import escape_workflow_commands
@@ -133,7 +133,9 @@ def print_truncated(console: Console, line: Text) -> None:
     line.plain = sanitize_line(line.plain)
     line.rstrip()
     line.truncate(console.width, overflow="ellipsis")
-    console.print(line, no_wrap=True, crop=True)
+    line.stylize_before(line.style)  # `render` ignores the style of a text without spans
+    # Segments skip rich's layout, which would take most of the time of a long timeline.
+    console.print(Segments(line.render(console, end="\n")), crop=False)
 
 
 def print_heading(console: Console, title: str, explanation: str = "") -> None:

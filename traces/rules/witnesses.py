@@ -264,9 +264,18 @@ class Witnesses(Rule):
             before.has_standalone_writes
             and (before.epoch or 0) < next_epoch
             and (after is None or after.epoch is None or after.epoch > epoch)
+            for before, after in self._unusual_services
+        )
+
+    @cached_property
+    def _unusual_services(self) -> list[tuple[Service, Service | None]]:
+        """The services that standalone writes or an empty start follow, each with the server's next one."""
+        return [
+            (before, after)
             for services in self._services.values()
             for before, after in zip_longest(services, services[1:])
-        )
+            if before.has_standalone_writes or before.empty_start
+        ]
 
     def _find_highest_vote(self, sid: int, epochs: range) -> int:
         """Return the highest zxid of these epochs with which a server has ever voted, or 0."""
@@ -279,12 +288,11 @@ class Witnesses(Rule):
 
         The server had not served ``next_epoch`` before such a start, and did not serve ``epoch`` after it.
         """
-        for services in self._services.values():
-            for before, after in zip_longest(services, services[1:]):
-                is_after_next = (before.epoch or 0) >= next_epoch
-                is_before_epoch = after is not None and after.epoch is not None and after.epoch <= epoch
-                if before.empty_start and not (is_after_next or is_before_epoch):
-                    yield before.empty_start
+        for before, after in self._unusual_services:
+            is_after_next = (before.epoch or 0) >= next_epoch
+            is_before_epoch = after is not None and after.epoch is not None and after.epoch <= epoch
+            if before.empty_start and not (is_after_next or is_before_epoch):
+                yield before.empty_start
 
     def list_covered(self, epoch: int) -> set[int]:
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
