@@ -17,7 +17,7 @@ import pytest
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from playwright.sync_api import Browser, ConsoleMessage, Request
+    from playwright.sync_api import Browser, ConsoleMessage, Locator, LocatorAssertions, Request
     from playwright.sync_api import Page as Tab
 
 CHROMIUM = shutil.which("chromium")
@@ -71,6 +71,12 @@ class Page:
 
         violations = Axe().run(self.tab).response["violations"]
         return [f"{rule['id']}: {node['html'][:200]}" for rule in violations for node in rule["nodes"]]
+
+
+def expect(locator: Locator) -> LocatorAssertions:
+    from playwright import sync_api  # noqa: PLC0415 - the quick tests lack this package
+
+    return sync_api.expect(locator)
 
 
 @pytest.fixture(scope="module")

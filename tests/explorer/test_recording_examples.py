@@ -7,8 +7,8 @@ from contextlib import ExitStack
 from functools import cache
 
 import pytest
-from playwright.sync_api import expect
 
+from tests.browser import expect
 from tests.explorer.conftest import serve, wait_for_position
 from zabcheck.explorer import event_list
 from zabcheck.explorer.recording_endpoints import RecordingEndpoints

@@ -30,6 +30,7 @@ from tests.real.jars import find_builds
 from tests.real.test_diagnosis import installed_release  # noqa: F401 - a fixture
 
 ALL = (1, 2, 3)
+SOUND = Result(Truth.NO_LOSS, True, "healthy", with_archive=(("healthy", "survived"),))
 
 
 def test_plans_depend_only_on_the_seed() -> None:
@@ -137,21 +138,22 @@ def test_an_applied_transaction_that_no_log_showed_invalidates_the_run() -> None
     ("wrong", "count", "missed_targets"),
     [
         (Result(Truth.NO_LOSS, False, "data loss"), 1, [0]),
-        (Result(Truth.NO_LOSS, True, "inconclusive"), 2, []),
-        (Result(Truth.NO_LOSS, True, "inconclusive"), 3, [1]),
+        (SOUND._replace(reported="inconclusive"), 2, []),
+        (SOUND._replace(reported="inconclusive"), 3, [1]),
         (Result(Truth.NO_LOSS, False, "outage"), 9, []),
         (Result(Truth.LOSS, True, "healthy"), 2, []),
         (Result(Truth.LOSS, True, "inconclusive"), 3, [2]),
         (Result(Truth.LOSS, True, "data loss", holds=True), 1, [4]),
         (Result(Truth.LOGGED_ONLY, True, "data loss"), 9, []),
         (Result(Truth.INVALID, True, "crashed"), 1, [5]),
-        (Result(Truth.NO_LOSS, True, "healthy", rotated="data loss"), 1, [6]),
+        (SOUND._replace(rotated="data loss"), 1, [6]),
         (Result(Truth.LOSS, True, "data loss", rotated="healthy"), 1, []),
         (Result(Truth.LOSS, True, "data loss", rotated="healthy", is_on_disk=True), 1, [7]),
+        (SOUND._replace(with_archive=(("inconclusive", "undecided"),)), 3, [12]),
     ],
 )
 def test_applies_the_targets(wrong: Result, count: int, missed_targets: list[int]) -> None:
-    right = [Result(Truth.LOSS, True, "data loss"), Result(Truth.NO_LOSS, True, "healthy")] * 18
+    right = [Result(Truth.LOSS, True, "data loss"), SOUND] * 18
     figures = compute_figures(right + [wrong] * count)
     assert [index for index, figure in enumerate(figures) if not figure.is_met] == missed_targets
 
