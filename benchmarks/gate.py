@@ -2,7 +2,7 @@
 
     python benchmarks/gate.py [--checks 200] [--recordings 20] old/.venv/bin/zabcheck zabcheck
 
-One gate checks a counter with different limits. The other validates copies of the bundled recording `healthy`.
+One gate checks a counter with different limits. The other validates copies of the bundled recording `discarded-write`.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def write_gates(folder: Path, checks: int, recordings: int) -> list[Path]:
         f'[[check]]\nmodel = "counter.py"\nlimit = {[*range(1, checks + 1)]}\nexpect = "holds"\n'
     )
     for number in range(recordings):
-        shutil.unpack_archive(str(ARCHIVES / "healthy.zip"), folder / f"recordings/{number}")
+        shutil.unpack_archive(str(ARCHIVES / "discarded-write.zip"), folder / f"recordings/{number}")
     validations.write_text('[[validate]]\nrecordings = "recordings/*"\nexpect = "holds"\n')
     return [models, validations]
 
