@@ -6,11 +6,12 @@ The transactions need not make sense: the two implementations must also agree on
 from __future__ import annotations
 
 import gzip
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 from struct import pack
 from typing import TYPE_CHECKING
 from unittest import mock
+from zlib import crc32
 
 import pytest
 
@@ -24,13 +25,11 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces import rule_engine, threads
 from zabcheck.traces.diagnosis.timeline import Timeline
-from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.opening import open_recording
-from zabcheck.traces.readers.disks import native_tree
+from zabcheck.traces.readers.disks import replica_tree
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.readers.disks.log_index import index_logs
-from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.record_runs import RunGroup, merge_disks
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.rule_engine import Validator
@@ -192,7 +191,7 @@ def shrink_limits(random: Random):
             (transaction_log, "CHUNK_SIZE", chunk_size),
             (disk_consistency, "MAX_CACHED_RECORDS", random.choice((10, 40, 1000))),
             (rule_engine, "MIN_RUN_LENGTH", random.choice((2, 8))),
-            (native_tree, "PROGRESS_INTERVAL", 3),
+            (replica_tree, "PROGRESS_INTERVAL", 3),
             (threads, "MIN_PARALLEL_SIZE", random.choice((0, 2**20))),
         ):
             patches.enter_context(mock.patch.object(module, name, value))
@@ -203,46 +202,27 @@ def without_extension():
     return mock.patch.object(native, "IS_AVAILABLE", new=False)
 
 
-def _describe_tree(tree):
+def _sum_digests(tree) -> int:
     tree.pack()
-    names = ("digest", "znode_count", "non_ascii_path_count", "root_write_zxid", "has_repeated_change")
-    return dict(tree.packed), *(getattr(tree, name) for name in names)
+    return sum(
+        crc32(node[:16] + node[52:60] + node[16:52], int.from_bytes(node[60:64]))
+        for path, node in tree.packed.items()
+        if not path.startswith("/zookeeper/")
+    )
 
 
-def _attempt(function, *arguments):
-    try:
-        return function(*arguments)
-    except UnreadableError:
-        return "unreadable"
-
-
-def assert_trees_agree(snapshot: bytes | None, transactions: list[bytes]) -> int:
-    """Compare the two kinds of tree after each step, and return the number of steps that both took."""
-    acls = AclTable()
-    steps = [lambda tree, payload=payload: tree.replay(payload) for payload in transactions]
-    if snapshot is not None:
-        source = source_from_bytes("snapshot.1", snapshot)
-        steps.insert(0, lambda tree: tree.load(SnapshotReader(source), {}, lambda _: None))
-    fast, reference, behind, initial = NativeTree(acls), ReplicaTree(acls), NativeTree(acls), NativeTree(acls)
-    assert _describe_tree(initial) == _describe_tree(ReplicaTree(acls))
-    for count, step in enumerate(steps):
-        try:
-            result = _attempt(step, fast)
-        except native.UnusualInputError:
-            return count
-        assert result == _attempt(step, reference)
-        if result == "unreadable":
-            return count
-        assert _describe_tree(fast) == _describe_tree(reference)
-        views = {1: fast.packed, 2: behind.packed, 3: initial.packed}
-        copies = {server: dict(view) for server, view in views.items()}
-        assert (views[1] == views[2], views[2] == views[1]) == (copies[1] == copies[2],) * 2
-        if count % 4 == 0:
-            assert diff_trees(views, lambda _: None) == diff_trees(copies, lambda _: None)
-        if count % 3:
-            fast.has_repeated_change = reference.has_repeated_change = False
-        step(behind)
-    return len(steps)
+def count_replayed_steps(snapshot: bytes | None, transactions: list[bytes]) -> int:
+    """Load and replay until the input is unreadable. The tree's digest must follow the changes of its znodes."""
+    tree, count = ReplicaTree(AclTable()), 0
+    with suppress(UnreadableError):
+        if snapshot is not None:
+            tree.load(SnapshotReader(source_from_bytes("snapshot.1", snapshot)), {}, lambda _: None)
+        excess = tree.digest - _sum_digests(tree)  # from paths that the snapshot repeats
+        for payload in transactions:
+            tree.replay(payload)
+            assert tree.digest - _sum_digests(tree) == excess
+            count += 1
+    return count
 
 
 def _expand_groups(events):

@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
-from zabcheck.formats.disk import native
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
 from zabcheck.traces.disks.tree_diff import list_different_paths
-from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
@@ -28,21 +25,12 @@ class TreeInput(NamedTuple):
     segments: Sequence[LogSegment] = ()
 
 
-def with_fastest_tree[T](work: Callable[[type[ReplicaTree | NativeTree]], T]) -> T:
-    """Call ``work`` with the tree of the C extension, and again with that in Python if the input is unusual."""
-    if native.IS_AVAILABLE:
-        with suppress(native.UnusualInputError):
-            return work(NativeTree)
-    return work(ReplicaTree)
-
-
 def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[RebuiltTree]:
     """Return trees that can be compared with each other. Raise `UnreadableError` if an input is unreadable."""
     table = acl_table or AclTable()
 
-    def build(
-        tree: ReplicaTree | NativeTree, source: Source | None, segments: Sequence[LogSegment]
-    ) -> RebuiltTree:
+    def build(source: Source | None, segments: Sequence[LogSegment]) -> RebuiltTree:
+        tree = ReplicaTree(table)
         snapshot = LoadedSnapshot(tree)
         if source:
             snapshot = load_snapshot(
@@ -53,7 +41,7 @@ def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[R
     def report(_count: int) -> None:
         report_progress("building a data tree")
 
-    return with_fastest_tree(lambda tree_class: [build(tree_class(table), *each) for each in inputs])
+    return [build(*each) for each in inputs]
 
 
 def are_trees_different(one: TreeInput, other: TreeInput) -> bool:

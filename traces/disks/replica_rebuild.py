@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogSegment
-    from zabcheck.traces.readers.disks.native_tree import NativeTree
     from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 # In transactions.
@@ -33,7 +32,7 @@ MAX_OUTSTANDING = 1000
 class LoadedSnapshot:
     """The tree from which replay starts."""
 
-    tree: ReplicaTree | NativeTree
+    tree: ReplicaTree
     # The zxid in the file name.
     file_zxid: int = 0
     # The last transaction before the snapshot began, and the last one that it is known to reflect. They differ if
@@ -47,7 +46,7 @@ class LoadedSnapshot:
 def load_snapshot(
     zxid: int,
     source: Source,
-    tree: ReplicaTree | NativeTree,
+    tree: ReplicaTree,
     similar: Mapping[str, bytes],
     report: Callable[[int], None],
 ) -> LoadedSnapshot:
@@ -82,7 +81,7 @@ class RebuiltTree:
     """A server's tree after replay, with the result of the digest checks."""
 
     server: int
-    tree: ReplicaTree | NativeTree
+    tree: ReplicaTree
     snapshot_start: int = 0
     verified_digests: int = 0
     has_matched_txn: bool = False

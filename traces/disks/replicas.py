@@ -17,7 +17,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
 from itertools import chain
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
@@ -27,7 +26,7 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import group_by_history, replays_reused_zxid
-from zabcheck.traces.disks.own_tree import TreeInput, build_trees, with_fastest_tree
+from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.repeated_records import may_replay_differently
 from zabcheck.traces.disks.replay_plan import (
     History,
@@ -53,7 +52,6 @@ from zabcheck.traces.disks.wrong_replicas import (
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs, read_segments
-from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, decode_known_txn
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import Replica, ReplicaComparison, SkippedReplica, SkipReason
@@ -87,17 +85,15 @@ def compare_replicas(disks: Mapping[int, Sequence[Source]]) -> ReplicaComparison
     At a limit, the comparison is unfinished.
     """
     try:
-        return with_fastest_tree(partial(_compare_histories, disks))
+        return _compare_histories(disks)
     except StopSearch as stop:
         return ReplicaComparison(unfinished=stop.reason)
 
 
-def _compare_histories(
-    disks: Mapping[int, Sequence[Source]], tree_class: type[ReplicaTree | NativeTree]
-) -> ReplicaComparison:
+def _compare_histories(disks: Mapping[int, Sequence[Source]]) -> ReplicaComparison:
     """Compare the trees. If the servers have different histories, advance each only with the logs of its own."""
     acl_table = AclTable()
-    comparator = _Comparator(disks, tree_class, acl_table)
+    comparator = _Comparator(disks, acl_table)
     result = comparator.compare()
     # A second history shows as a divergence, so a sound ensemble does not pay for the search.
     if not result.is_diverged or len(histories := group_by_history(comparator.runs_by_server)) < 2:
@@ -106,7 +102,7 @@ def _compare_histories(
     parts: list[ReplicaComparison] = []
     trees: dict[int, Mapping[str, bytes]] = {}
     for servers in histories:
-        comparator = _Comparator({server: disks[server] for server in servers}, tree_class, acl_table)
+        comparator = _Comparator({server: disks[server] for server in servers}, acl_table)
         parts.append(comparator.compare())
         trees |= {each.server: comparator.trees[each.server] for each in parts[-1].replicas}
     diff = diff_trees(
@@ -151,15 +147,8 @@ class _Vote(NamedTuple):
 class _Comparator:
     """The state of one comparison."""
 
-    def __init__(
-        self,
-        disks: Mapping[int, Sequence[Source]],
-        tree_class: type[ReplicaTree | NativeTree],
-        acl_table: AclTable,
-    ) -> None:
-        self._tree_class = tree_class
-        # Python trees share memory, so they are built in turn.
-        self._thread_count = choose_thread_count(chain(*disks.values())) if tree_class is NativeTree else 1
+    def __init__(self, disks: Mapping[int, Sequence[Source]], acl_table: AclTable) -> None:
+        self._thread_count = choose_thread_count(chain(*disks.values()))
         self._disks = {
             server: _Disk(
                 sort_by_zxid(files, "snapshot"),
@@ -215,12 +204,13 @@ class _Comparator:
         }
         if from_empty or any(disk.snapshots for disk in self._disks.values()):
             map_in_threads(self._index_logs, servers, report_progress, self._thread_count)
-        map_in_threads(self._load_newest_snapshot, servers, report_progress, self._thread_count)
+        for server in servers:
+            self._load_newest_snapshot(server)
         has_epochs = all(disk.current_epoch for disk in self._disks.values() if disk.logs)
         for server, disk in self._disks.items():
             snapshot = self._pending.pop(server, None)
             if snapshot is None and server in from_empty:
-                snapshot = LoadedSnapshot(self._tree_class(self._acl_table))
+                snapshot = LoadedSnapshot(ReplicaTree(self._acl_table))
                 # The lost snapshots may have explained gaps in the log.
                 disk.links = [link._replace(is_certain=False) for link in find_links(disk.runs, [0], {})]
             else:
@@ -261,15 +251,14 @@ class _Comparator:
         disk = self._disks[server]
         disk.runs = index_logs(disk.logs, _make_reporter(on_progress, f"indexing server {server}", "records"))
 
-    def _load_newest_snapshot(self, server: int, on_progress: Callable[[str], None]) -> None:
+    def _load_newest_snapshot(self, server: int) -> None:
         """Add to `_pending` the newest valid snapshot that is not ahead of all logs in the server's present epoch."""
         disk = self._disks[server]
-        others = list(self._pending.values())  # a copy, because other threads may add to it
-        similar = max((snapshot.tree.packed for snapshot in others), key=len, default={})
-        report = _make_reporter(on_progress, f"loading the snapshot of server {server}", "znodes")
+        similar = max((snapshot.tree.packed for snapshot in self._pending.values()), key=len, default={})
+        report = _make_reporter(report_progress, f"loading the snapshot of server {server}", "znodes")
         for zxid, source in reversed(disk.snapshots):
             try:
-                snapshot = load_snapshot(zxid, source, self._tree_class(self._acl_table), similar, report)
+                snapshot = load_snapshot(zxid, source, ReplicaTree(self._acl_table), similar, report)
             except UnreadableError:
                 continue
             if (

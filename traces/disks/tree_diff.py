@@ -6,7 +6,6 @@ import heapq
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
-from zabcheck.traces.readers.disks.native_tree import NativeNodes
 from zabcheck.traces.readers.disks.replica_tree import PROGRESS_INTERVAL, unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import PathDifference
@@ -84,9 +83,6 @@ def list_different_paths(
 
 def _find_unequal_entries(trees: list[Mapping[str, bytes]], report: Callable[[int], None]) -> Iterator[str]:
     """Yield, once each, the paths whose packed entries are not the same in all trees."""
-    if native_trees := [tree for tree in trees if isinstance(tree, NativeNodes)]:
-        yield from _find_unequal_native_entries(native_trees, report)
-        return
     distinct = [tree for index, tree in enumerate(trees) if tree not in trees[:index]]
     for index, tree in enumerate(distinct if len(distinct) > 1 else ()):
         earlier, later = distinct[:index], distinct[index + 1 :]
@@ -98,21 +94,6 @@ def _find_unequal_entries(trees: list[Mapping[str, bytes]], report: Callable[[in
                     yield path
             elif any(other.get(path) != entry for other in later):
                 yield path
-
-
-def _find_unequal_native_entries(trees: list[NativeNodes], report: Callable[[int], None]) -> Iterator[str]:
-    first, *others = trees
-    seen: set[str] = set()
-    for other in others:
-        for one, another in ((first, other), (other, first)):
-            is_equal = len(one) == len(another)
-            for path in one.find_unequal(another, report):
-                is_equal = False
-                if path not in seen:
-                    seen.add(path)
-                    yield path
-            if is_equal:
-                break
 
 
 def _extract_fields(path: str, packed: bytes | None) -> tuple[object, ...] | None:

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import ctypes
 import json
 from pathlib import Path
 from random import Random
-from struct import pack
 
 import pytest
 
 import zabcheck
 from tests.fuzz.harness import write_files
 from tests.traces.random_disks import (
-    UNUSUAL_TEXTS,
     Chaos,
     assert_files_agree,
     assert_recordings_agree,
-    assert_trees_agree,
+    count_replayed_steps,
     generate_disks,
     needs_extension,
     shrink_limits,
@@ -25,7 +22,6 @@ from tests.traces.random_disks import (
 from tests.traces.replica_files import Leader, encode_multi
 from tests.traces.zookeeper_files import (
     ACL,
-    SESSION,
     log,
     log_of,
     node,
@@ -38,7 +34,7 @@ from tests.traces.zookeeper_files import (
 )
 from zabcheck.formats.disk import native
 from zabcheck.formats.disk.snapshot import SnapshotReader
-from zabcheck.formats.disk.transaction_log import TxnLogReader
+from zabcheck.formats.disk.transaction_log import RecordBlock, TxnLogReader
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.traces.diagnosis.happens_before import HappensBefore
 from zabcheck.traces.disks import replicas
@@ -46,9 +42,7 @@ from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.event import Hex, LogFileOpened, Record
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
-from zabcheck.traces.readers.disks.native_tree import NativeNodes
 from zabcheck.traces.readers.disks.record_runs import RecordRun, merge_disks
-from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
 from zabcheck.traces.validate import validate_recording
@@ -56,6 +50,7 @@ from zabcheck.traces.validate import validate_recording
 pytestmark = [needs_extension, pytest.mark.usefixtures("without_blind_spots")]
 TESTS = Path(__file__).parents[2]
 ONE = 1 << 32
+NEW_NODE = text("/a") + text("x") + vector(ACL)
 RECORDINGS = [
     *sorted(Path(zabcheck.__file__).with_name("recordings").glob("*.zip")),
     *sorted(TESTS.glob("data/recordings/*.tar.gz")),
@@ -86,15 +81,13 @@ HEALTHY_SEED = 59  # few seeds leave all three disks sound
     ids=["small", "large"],
 )
 def test_generated_ensembles_have_the_same_outcome(monkeypatch, seeds, compared, different):
-    statuses, kinds, native_results = set(), set(), []
+    statuses, kinds, diffs = set(), set(), []
 
-    def record_native_result(trees, report):
-        result = diff_trees(trees, report)
-        if any(isinstance(tree, NativeNodes) for tree in trees.values()):
-            native_results.append(result)
-        return result
+    def record_diff(trees, report):
+        diffs.append(diff_trees(trees, report))
+        return diffs[-1]
 
-    monkeypatch.setattr(replicas, "diff_trees", record_native_result)
+    monkeypatch.setattr(replicas, "diff_trees", record_diff)
     for random in map(Random, seeds):
         with write_files(generate_disks(random)) as folder, shrink_limits(random):
             outcome = assert_recordings_agree(folder)
@@ -102,13 +95,13 @@ def test_generated_ensembles_have_the_same_outcome(monkeypatch, seeds, compared,
         kinds |= {finding.property for finding in outcome.findings}
     assert {"healthy", "diverged"} <= statuses
     assert {"SameZxid", "LogContiguity"} <= kinds
-    assert len(native_results) > compared
-    assert sum(result.difference_count > 0 for result in native_results) > different
+    assert len(diffs) > 2 * compared
+    assert sum(result.difference_count > 0 for result in diffs) > 2 * different
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("oddness", "min_steps"), [(0, 2200), (0.02, 300)])
-def test_trees_agree_on_arbitrary_transactions(oddness, min_steps):
+def test_arbitrary_transactions(oddness, min_steps):
     steps = 0
     for seed in range(60):
         chaos = Chaos(Random(seed), oddness)
@@ -116,76 +109,44 @@ def test_trees_agree_on_arbitrary_transactions(oddness, min_steps):
         payloads = [chaos.transaction(zxid) for zxid in range(first, first + 40)]
         with shrink_limits(chaos.random):
             content = sealed(chaos.unsealed_snapshot())
-            steps += assert_trees_agree(content if seed % 4 else None, payloads)
+            steps += count_replayed_steps(content if seed % 4 else None, payloads)
             assert_files_agree({"log.1": log(*map(record, payloads)), "snapshot.1": content})
     assert steps > min_steps
 
 
-@pytest.mark.parametrize("path", UNUSUAL_TEXTS)
-def test_tree_refuses_an_unusual_path(path):
-    create = text(path) + text(b"") + vector(ACL) + b"\0" + pack(">i", 1)
-    assert assert_trees_agree(None, [payload(1, 1, create)]) == 0
-    assert assert_trees_agree(snapshot(node("", b""), node("/a", b""), node(path, b"")), []) == 0
-
-
-def test_tree_refuses_to_delete_the_root():
-    assert assert_trees_agree(None, [payload(1, 2, text("/"))]) == 0
-    owned_root = snapshot(node("", b"", owner=SESSION))
-    assert assert_trees_agree(owned_root, [payload(1, -11, vector())]) == 1
-
-
-def test_tree_refuses_keys_that_were_chosen_to_collide():
-    tree = native.Tree()
-    tree.load_nodes(node("", b""), 0)
-    assert tree.finish_loading() == 3
-    for word in range(100):
-        state = (16 ^ word) * 0x9E3779B97F4A7C15 % 2**64  # in `hash_key`, which the second word resets
-        tree.define_acl(pack("=QQ", word, state ^ state >> 32), b"")
-    with pytest.raises(native.UnusualInputError):
-        tree.finish_loading()
-
-
 @pytest.mark.slow
-def test_trees_free_their_memory():
-    class Usage(ctypes.Structure):
-        _fields_ = (
-            ("unused", ctypes.c_size_t * 7),
-            ("allocated", ctypes.c_size_t),
-            ("rest", ctypes.c_size_t * 2),
-        )
-
-    if not (measure := getattr(ctypes.CDLL(None), "mallinfo2", None)):
-        pytest.skip("needs glibc")
-    measure.restype, chaos = Usage, Chaos(Random(1))
-    nodes = b"".join(node(f"/{number}" if number else "", b"", owner=number % 50) for number in range(200))
-    payloads = [chaos.transaction(zxid) for zxid in range(200)]
-    before = measure().allocated
-    for _ in range(500):
-        tree = native.Tree()
-        tree.define_acl(bytes(8), vector(ACL))
-        tree.load_nodes(nodes, 0)
-        for each in payloads:
-            tree.replay(each)
-    del tree
-    assert measure().allocated - before < 16_000
-
-
-@pytest.mark.parametrize("paths", [(), ("/a",), ("", "/a/b"), ("", "/a", "/a")])
-def test_tree_refuses_a_missing_or_repeated_znode(paths):
-    assert assert_trees_agree(snapshot(b"", *(node(path, b"") for path in paths)), []) == 0
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("kind", "body"), [(1, text("/a") + text("x") + vector(ACL) + b"\1" + bytes(4)),
+@pytest.mark.parametrize(("kind", "body"), [(1, NEW_NODE + b"\1" + bytes(4)),
                                             (-11, vector(text("/a"))),
                                             encode_multi([(2, text("/a")), (-1, bytes(4))])],
                          ids=["create", "closeSession", "multi"])  # fmt: skip
 def test_every_prefix_of_a_transaction(kind, body):
     whole = payload(1, kind, body)
     for size in range(len(whole) + 1):
-        steps = assert_trees_agree(None, [whole[:size]])
+        steps = count_replayed_steps(None, [whole[:size]])
         assert_files_agree({"log.1": log(record(whole[:size]))})
     assert steps == 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "body"),
+    [
+        (1, NEW_NODE + b"\1"),
+        (15, NEW_NODE + b"\0"),
+        (19, NEW_NODE + bytes(4)),
+        (21, NEW_NODE + bytes(12)),
+        (2, text("/a")),
+        (5, text("/a") + text("x") + bytes(4)),
+        (13, text("/a") + bytes(4)),
+        (-1, bytes(4)),
+    ],
+    ids=lambda value: str(value) if isinstance(value, int) else "",
+)
+def test_failed_multi_is_in_a_block_only_if_its_operations_are_complete(kind, body):
+    for size in range(len(body) + 1):
+        content = log(record(payload(1, *encode_multi([(kind, body[:size]), (-1, bytes(4))]))))
+        (item,) = TxnLogReader(source_from_bytes("log.1", content)).read()
+        assert isinstance(item, RecordBlock) == (size == len(body))
+    assert_files_agree({"log.1": content})
 
 
 @pytest.mark.slow
@@ -212,7 +173,7 @@ def test_checksums_of_a_large_record():
         1
     ]
     assert_files_agree({"log.1": log(record(large))})
-    assert assert_trees_agree(None, [large]) == 1
+    assert count_replayed_steps(None, [large]) == 1
 
 
 def test_skipping_nodes_stops_only_at_the_configuration():
@@ -222,7 +183,7 @@ def test_skipping_nodes_stops_only_at_the_configuration():
 
 
 @pytest.mark.slow
-def test_ordinary_disks_need_few_events_and_no_python_tree(tmp_path, monkeypatch):
+def test_ordinary_disks_need_few_events(tmp_path, monkeypatch):
     leader, created = Leader(), []
     zxids = leader.write_randomly(Random(1), 600)
     for sid in (1, 2, 3):
@@ -230,7 +191,6 @@ def test_ordinary_disks_need_few_events_and_no_python_tree(tmp_path, monkeypatch
         leader.write_log(tmp_path / f"s{sid}", zxids)
     create = RecordRun.create_record
     monkeypatch.setattr(RecordRun, "create_record", lambda *args: created.append(1) or create(*args))
-    monkeypatch.delattr(ReplicaTree, "load")
     outcome = validate_recording(open_recording([str(tmp_path)]))
     assert (outcome.status, outcome.kinds["Record"], outcome.replicas.agreeing_servers) == (
         "healthy",

@@ -1,9 +1,9 @@
 """The optional C extension, which reads ordinary records and znodes in bulk. ``csrc/disk.h`` gives its contract."""
 
-__all__ = ["IS_AVAILABLE", "Tree", "UnusualInputError", "scan_records", "skip_nodes"]
+__all__ = ["IS_AVAILABLE", "scan_records", "skip_nodes"]
 
 try:
-    from zabcheck.formats.disk._native import Tree, UnusualInputError, scan_records, skip_nodes
+    from zabcheck.formats.disk._native import scan_records, skip_nodes
 except ImportError:
     IS_AVAILABLE = False
 else:
