@@ -18,6 +18,7 @@
 `replicas`             the trees at a common zxid and the incomplete ones among them, from the next four
 `replay_plan`          the transactions to apply
 `replica_rebuild`      their application, with the digest checks
+`shared_replay`        one replay for the servers that have the same tree and records
 `tree_diff`            the differences
 `wrong_replicas`       the trees that have lost znodes
 `own_tree`             the tree that one disk should load

@@ -5,7 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import parse_zxid_from_name
-from zabcheck.traces.disks.replica_rebuild import LoadedSnapshot, load_snapshot, rebuild_tree
+from zabcheck.traces.disks.replica_rebuild import (
+    LoadedSnapshot,
+    load_snapshot,
+    replay_segments,
+    start_rebuild,
+)
 from zabcheck.traces.disks.tree_diff import list_different_paths
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.readers.supervision import report_progress
@@ -28,20 +33,25 @@ class TreeInput(NamedTuple):
 def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[RebuiltTree]:
     """Return trees that can be compared with each other. Raise `UnreadableError` if an input is unreadable."""
     table = acl_table or AclTable()
-
-    def build(source: Source | None, segments: Sequence[LogSegment]) -> RebuiltTree:
-        tree = ReplicaTree(table)
-        snapshot = LoadedSnapshot(tree)
+    trees: list[RebuiltTree] = []
+    for source, segments in inputs:
+        snapshot = LoadedSnapshot(ReplicaTree(table))
         if source:
-            snapshot = load_snapshot(
-                parse_zxid_from_name(source.basename, "snapshot") or 0, source, tree, {}, report
-            )
-        return rebuild_tree(0, snapshot, None, segments, report)
+            zxid = parse_zxid_from_name(source.basename, "snapshot") or 0
+            similar = trees[-1].tree.packed if trees else {}
+            snapshot = load_snapshot(zxid, source, snapshot.tree, similar, _report)
+        trees.append(start_rebuild(0, snapshot))
+        advance_tree(trees[-1], segments)
+    return trees
 
-    def report(_count: int) -> None:
-        report_progress("building a data tree")
 
-    return [build(*each) for each in inputs]
+def advance_tree(rebuilt: RebuiltTree, segments: Sequence[LogSegment]) -> None:
+    """Apply further transactions to a tree of `build_trees`."""
+    replay_segments([rebuilt], segments, _report)
+
+
+def _report(_count: int) -> None:
+    report_progress("building a data tree")
 
 
 def are_trees_different(one: TreeInput, other: TreeInput) -> bool:

@@ -16,7 +16,7 @@ from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogSegment
@@ -101,6 +101,9 @@ class RebuiltTree:
     inherited_mismatch: DigestMismatch | None = None
     # The tree's digest minus that of the last record.
     excess: int | None = None
+    # The digest in the snapshot, and the zxid at which the tree should have it.
+    snapshot_digest: int | None = None
+    digest_zxid: int | None = None
 
     @property
     def mismatch(self) -> DigestMismatch | None:
@@ -108,7 +111,7 @@ class RebuiltTree:
         mismatch = self.snapshot_mismatch or self.txn_mismatch
         return mismatch and replace(mismatch, server=self.server)
 
-    def check_digests(self, snapshot: LoadedSnapshot, zxid: int, txn_digest: int | None) -> None:
+    def check_digests(self, zxid: int, txn_digest: int | None) -> None:
         """Compare the tree at ``zxid`` with the transaction's digest, and with the snapshot's if it has that zxid."""
         earlier, self.excess = self.excess, None if txn_digest is None else self.tree.digest - txn_digest
         if get_counter(zxid) == 1 and self.excess is not None and self.excess in (0, earlier):
@@ -123,13 +126,13 @@ class RebuiltTree:
             self.has_failed_txn = self.txn_mismatch is not None
             root_zxid = self.tree.root_write_zxid
             self.follows_root_write = root_zxid > 0 and zxid - root_zxid < MAX_OUTSTANDING
-        if zxid == snapshot.digest_zxid and snapshot.digest is not None:
+        if zxid == self.digest_zxid and self.snapshot_digest is not None:
             self.tree.has_repeated_change = False
-            if snapshot.digest == self.tree.digest:
+            if self.snapshot_digest == self.tree.digest:
                 self.verified_digests += 1
                 self.inherited_mismatch = self.txn_mismatch
             else:
-                self.snapshot_mismatch = self._build_mismatch(zxid, snapshot.digest, is_in_snapshot=True)
+                self.snapshot_mismatch = self._build_mismatch(zxid, self.snapshot_digest, is_in_snapshot=True)
 
     def _build_mismatch(self, zxid: int, expected: int, *, is_in_snapshot: bool) -> DigestMismatch | None:
         # ZooKeeper encodes paths in the JVM's default charset, which the recording does not show.
@@ -138,26 +141,34 @@ class RebuiltTree:
         return DigestMismatch(self.server, Hex(zxid), is_in_snapshot, expected, self.tree.digest)
 
 
-def rebuild_tree(
-    server: int,
-    snapshot: LoadedSnapshot,
-    start_digest: int | None,
-    segments: Iterable[LogSegment],
-    report: Callable[[int], None],
-) -> RebuiltTree:
-    """Apply the transactions in ``segments`` to ``snapshot.tree``; raise `UnreadableError` if one is unreadable.
-
-    ``start_digest`` is the digest in the transaction ``snapshot.start``, if known. ``report`` is called periodically
-    with the number of transactions applied.
-    """
-    rebuilt = RebuiltTree(server, snapshot.tree, snapshot.start, snapshot_end=snapshot.end)
+def start_rebuild(server: int, snapshot: LoadedSnapshot, start_digest: int | None = None) -> RebuiltTree:
+    """Return the tree before any replay. ``start_digest`` is that of the transaction ``snapshot.start``, if known."""
+    rebuilt = RebuiltTree(
+        server,
+        snapshot.tree,
+        snapshot.start,
+        snapshot_end=snapshot.end,
+        snapshot_digest=snapshot.digest,
+        digest_zxid=snapshot.digest_zxid,
+    )
     if snapshot.start == snapshot.end:
-        rebuilt.check_digests(snapshot, snapshot.start, start_digest)
+        rebuilt.check_digests(snapshot.start, start_digest)
+    return rebuilt
+
+
+def replay_segments(
+    sharers: Sequence[RebuiltTree], segments: Iterable[LogSegment], report: Callable[[int], None]
+) -> None:
+    """Apply transactions to the tree that all ``sharers`` have; raise `UnreadableError` if one is unreadable.
+
+    ``report`` is called periodically with the number of transactions applied.
+    """
+    tree = sharers[0].tree
     for count, (zxid, payload) in enumerate(read_segments(segments)):
         if count % PROGRESS_INTERVAL == 0:
             report(count)
-        digest = snapshot.tree.replay(payload)
-        if zxid >= snapshot.end:
-            rebuilt.check_digests(snapshot, zxid, digest)
-    snapshot.tree.pack()
-    return rebuilt
+        digest = tree.replay(payload)
+        for rebuilt in sharers:
+            if zxid >= rebuilt.snapshot_end:
+                rebuilt.check_digests(zxid, digest)
+    tree.pack()

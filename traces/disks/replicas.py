@@ -40,9 +40,10 @@ from zabcheck.traces.disks.replay_plan import (
 from zabcheck.traces.disks.replica_rebuild import (
     LoadedSnapshot,
     load_snapshot,
-    rebuild_tree,
+    start_rebuild,
     starts_at_empty_tree,
 )
+from zabcheck.traces.disks.shared_replay import replay_all
 from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.disks.wrong_replicas import (
     find_incomplete_servers,
@@ -301,25 +302,15 @@ class _Comparator:
 
     def _rebuild(self, plans: Mapping[int, ReplayPlan]) -> list[RebuiltTree]:
         """Replay the plans, and return the trees of the servers for which no transaction was missing."""
-        snapshots = {server: self._pending.pop(server) for server in plans}
         self.substituted.update(sid for sid, plan in plans.items() if plan.fills_gap(self._disks[sid].logs))
-        # Servers with equal snapshots and logs share one replay. Equality must be decided before any tree changes.
-        inputs = [_summarize_input(snapshots[server], plan) for server, plan in plans.items()]
-        originals = [list(plans)[inputs.index(summary)] for summary in inputs]
-        trees: dict[int, RebuiltTree] = {}
-        for server, original in zip(plans, originals, strict=True):
-            report = _make_reporter(report_progress, f"replaying the log of server {server}", "transactions")
-            try:
-                if original in trees:
-                    trees[server] = replace(trees[original], server=server)
-                else:
-                    snapshot = snapshots[server]
-                    start_digest = self._read_digest(server, snapshot.start)
-                    trees[server] = rebuild_tree(
-                        server, snapshot, start_digest, plans[server].segments, report
-                    )
-            except UnreadableError:
-                self._skipped[server] = SkipReason.INCOMPLETE_LOG
+        started: dict[int, RebuiltTree] = {}
+        for server in plans:
+            snapshot = self._pending.pop(server)
+            with suppress(UnreadableError):
+                started[server] = start_rebuild(server, snapshot, self._read_digest(server, snapshot.start))
+        failed = replay_all((tree, plans[server].segments) for server, tree in started.items())
+        trees = {server: tree for server, tree in started.items() if server not in failed}
+        self._skipped |= dict.fromkeys(plans.keys() - trees.keys(), SkipReason.INCOMPLETE_LOG)
         verified = {zxid for tree in trees.values() for zxid in tree.verified_epoch_starts}
         for server, tree in trees.items():
             # A mismatch right after a filled gap shows that the server never had the others' records.
@@ -488,13 +479,3 @@ def _read_current_epoch(files: Sequence[Source]) -> int:
 
 def _make_reporter(on_progress: Callable[[str], None], step: str, unit: str) -> Callable[[int], None]:
     return lambda count: on_progress(f"{step}, {count:,} {unit}")
-
-
-def _summarize_input(snapshot: LoadedSnapshot, plan: ReplayPlan) -> tuple[object, ...]:
-    """Return a value that is equal for two servers only if their replays are."""
-    return (
-        sum(segment.run.checksum for segment in plan.segments),
-        sum(segment.last - segment.first + 1 for segment in plan.segments),
-        (snapshot.start, snapshot.end, snapshot.digest_zxid, snapshot.digest),
-        snapshot.tree.packed,
-    )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
@@ -84,15 +85,17 @@ def list_different_paths(
 def _find_unequal_entries(trees: list[Mapping[str, bytes]], report: Callable[[int], None]) -> Iterator[str]:
     """Yield, once each, the paths whose packed entries are not the same in all trees."""
     distinct = [tree for index, tree in enumerate(trees) if tree not in trees[:index]]
-    for index, tree in enumerate(distinct if len(distinct) > 1 else ()):
-        earlier, later = distinct[:index], distinct[index + 1 :]
-        for count, (path, entry) in enumerate(tree.items()):
+    seen: set[str] = set()
+    for other in distinct[1:]:
+        for count, (path, entry) in enumerate(distinct[0].items()):
             if count % PROGRESS_INTERVAL == 0:
                 report(count)
-            if earlier:
-                if all(path not in other for other in earlier):
-                    yield path
-            elif any(other.get(path) != entry for other in later):
+            if other.get(path) != entry and path not in seen:
+                seen.add(path)
+                yield path
+        for path in filterfalse(distinct[0].__contains__, other):
+            if path not in seen:
+                seen.add(path)
                 yield path
 
 

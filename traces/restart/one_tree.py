@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from zabcheck.formats.transactions import CreateTxn, DeleteTxn, SetDataTxn, get_type_name
 from zabcheck.formats.zxids import FIRST_ZXID, find_snapshot_start
 from zabcheck.traces.disks.forks import decode_segments
-from zabcheck.traces.disks.own_tree import TreeInput, build_trees
+from zabcheck.traces.disks.own_tree import TreeInput, advance_tree, build_trees
 from zabcheck.traces.disks.tree_diff import list_different_paths
-from zabcheck.traces.readers.disks.replica_tree import unpack_node
+from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
 if TYPE_CHECKING:
@@ -60,14 +60,26 @@ def compare_snapshots(folders: Sequence[Disk], chain: Chain) -> Iterator[Doubt]:
     oldest, newest = snapshots[0], snapshots[-1]
     if not chain.may_follow(oldest.start, chain.start):
         yield Doubt(DoubtKind.HOLE, detail=f"{oldest.start + 1:#x}")
+    table = AclTable()
+    previous: tuple[RebuiltTree, int] | None = None
+
+    def continue_replay(snapshot: Snapshot, last: int) -> RebuiltTree:
+        """Return the snapshot's tree at ``last``, from that of the previous comparison unless it is further."""
+        if previous is None or previous[1] > last:
+            return build_trees(snapshot.replay(chain, last), acl_table=table)[0]
+        advance_tree(previous[0], chain.clip(previous[1] + 1, last))
+        return previous[0]
+
     for older, newer in pairwise(snapshots):
         last = max(older.end or chain.end, newer.end or chain.end, newer.start)
-        one, other = build_trees(older.replay(chain, last), newer.replay(chain, last))
+        one = continue_replay(older, last)
+        (other,) = build_trees(newer.replay(chain, last), acl_table=table)
+        previous = other, last
         if _fails_digest(one):
             yield older.blame(DoubtKind.FAILED_DIGEST)
         if any(list_different_paths(one.tree.packed, other.tree.packed)):
             yield older.blame(DoubtKind.OTHER_TREE)
-    (final,) = build_trees(newest.replay(chain, chain.end))
+    final = continue_replay(newest, chain.end)
     if _fails_digest(final) or final.mismatch:
         yield newest.blame(DoubtKind.FAILED_DIGEST)
     for zxid in _list_missing_writes(final.tree.packed, chain, oldest.start):

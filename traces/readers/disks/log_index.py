@@ -7,7 +7,6 @@ from contextlib import suppress
 from dataclasses import dataclass
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
-from zlib import crc32
 
 from zabcheck.formats.disk.transaction_log import RecordBlock, TxnLogReader
 from zabcheck.formats.errors import UnreadableError
@@ -36,8 +35,6 @@ class LogRun:
     index: int
     first: int
     last: int
-    # The sum of the records' CRC-32 checksums.
-    checksum: int = 0
 
 
 class LogSegment(NamedTuple):
@@ -57,19 +54,18 @@ def index_logs(sources: Iterable[Source], report: Callable[[int], None]) -> list
     for source in sources:
         run, index = None, 0
         with suppress(UnreadableError):
-            for item in TxnLogReader(source).read(sums_crcs=True, checks_end=False):
+            for item in TxnLogReader(source).read(checks_end=False):
                 if isinstance(item, RecordBlock) or index % PROGRESS_INTERVAL == 0:
                     report(index)
                 if isinstance(item, RecordBlock):
-                    zxid, count, checksum = item.first_zxid, len(item), item.crc_sum
+                    zxid, count = item.first_zxid, len(item)
                 elif len(payload := item[2]) >= TXN_HEADER.size:
-                    zxid, count, checksum = _ZXID.unpack_from(payload)[0], 1, crc32(payload)
+                    zxid, count = _ZXID.unpack_from(payload)[0], 1
                 else:
                     break
                 if run is None or zxid != run.last + 1 or not get_counter(zxid):
                     runs.append(run := LogRun(source, index, zxid, zxid))
                 run.last = zxid + count - 1
-                run.checksum += checksum
                 index += count
     return runs
 

@@ -131,6 +131,15 @@ class ReplicaTree(BaseDataTree):
         root = self.nodes.get("/") or (unpack_node(self.packed["/"]) if "/" in self.packed else None)
         return max(self._root_acl_zxid, root.stat.mzxid if root else 0)
 
+    def has_same_state(self, other: ReplicaTree) -> bool:
+        """Return whether equal transactions would keep two trees equal, apart from ``has_repeated_change``."""
+        return (
+            (self.digest, self.non_ascii_path_count) == (other.digest, other.non_ascii_path_count)
+            and self._root_acl_zxid == other._root_acl_zxid
+            and self._acl_table is other._acl_table
+            and (self.ephemerals, self.nodes, self.packed) == (other.ephemerals, other.nodes, other.packed)
+        )
+
     def load(
         self, snapshot: SnapshotReader, similar: Mapping[str, bytes], report: Callable[[int], None]
     ) -> int:

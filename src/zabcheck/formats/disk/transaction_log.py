@@ -77,8 +77,6 @@ class RecordBlock:
     # For each record, its `fingerprint_txn` in 8 bytes, and a `_BLOCK_HEADER`.
     fingerprints: bytes
     headers: bytes
-    # The sum of the payloads' CRC-32 checksums, if requested.
-    crc_sum: int
 
     def __len__(self) -> int:
         return len(self.fingerprints) // 8
@@ -115,13 +113,12 @@ class TxnLogReader:
         return cast("Iterator[tuple[int, int, bytes]]", self.read(block_limit=0))
 
     def read(
-        self, *, block_limit: int = sys.maxsize, sums_crcs: bool = False, checks_end: bool = True
+        self, *, block_limit: int = sys.maxsize, checks_end: bool = True
     ) -> Iterator[tuple[int, int, bytes] | RecordBlock]:
         """Yield the records, with a `RecordBlock` in place of those that the C extension accepts.
 
         Args:
             block_limit: the number of records at the start of the file that may be in blocks.
-            sums_crcs: whether the blocks have a ``crc_sum``.
             checks_end: false to ignore what follows the last intact record, which may be 64 MiB of padding.
         """
         block_limit = block_limit if native.IS_AVAILABLE else 0
@@ -136,10 +133,8 @@ class TxnLogReader:
             unpack = RECORD_PREFIX.unpack_from
             while True:
                 if block_limit > 0:
-                    position, fingerprints, headers, crc_sum = native.scan_records(
-                        data, position, block_limit, sums_crcs
-                    )
-                    if block := RecordBlock(buffer_offset, fingerprints, headers, crc_sum):
+                    position, fingerprints, headers = native.scan_records(data, position, block_limit)
+                    if block := RecordBlock(buffer_offset, fingerprints, headers):
                         yield block
                         block_limit -= len(block)
                         continue

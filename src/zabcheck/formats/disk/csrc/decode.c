@@ -103,10 +103,9 @@ static bool has_error_operation(Bytes multi) {
 }
 
 /* Collects the intact records from `position` on, for as long as they form a run. A reconfig is never part of one. */
-void scan_records(Bytes buffer, size_t position, size_t max_count, bool sums_crcs, RecordScan *scan) {
+void scan_records(Bytes buffer, size_t position, size_t max_count, RecordScan *scan) {
     Reader reader = {.rest = {buffer.data + position, buffer.size - position}};
     scan->end = position;
-    scan->crc_sum = 0;
     u64 previous_zxid = 0;
     for (scan->count = 0; scan->count < MAX_RUN_LENGTH && scan->count < max_count; scan->count++) {
         u64 checksum = read64(&reader);
@@ -124,7 +123,6 @@ void scan_records(Bytes buffer, size_t position, size_t max_count, bool sums_crc
             if (!is_ordinary_multi(payload)) return;
             fingerprint = (u64)update_adler32(1, (Bytes){payload.data, TXN_HEADER_SIZE}) << 32 | TXN_HEADER_SIZE;
         }
-        if (sums_crcs) scan->crc_sum += update_crc32(0, payload);
         put64(scan->fingerprints[scan->count], fingerprint);
         put64(scan->headers[scan->count], scan->end);
         memcpy(scan->headers[scan->count] + 8, payload.data, TXN_HEADER_SIZE);

@@ -46,8 +46,6 @@ static inline void put64(u8 *at, u64 value) {
 
 /* checksums.c */
 
-void init_crc32(void);
-u32 update_crc32(u32 crc, Bytes bytes);
 u32 update_adler32(u32 adler, Bytes bytes);
 
 /* decode.c */
@@ -66,14 +64,13 @@ typedef struct {
 /* Records with consecutive zxids of one epoch. All numbers in the arrays are big-endian. */
 typedef struct {
     u32 count;
-    size_t end;  /* the position after the last record */
-    u64 crc_sum; /* of the payloads, if requested */
+    size_t end; /* the position after the last record */
     u8 fingerprints[MAX_RUN_LENGTH][8];
     /* The position of the record, the header of its payload, and its `fingerprint_without_digest` or 0. */
     u8 headers[MAX_RUN_LENGTH][8 + TXN_HEADER_SIZE + 8];
 } RecordScan;
 
 bool read_node(Bytes *rest, SnapshotNode *node);
-void scan_records(Bytes buffer, size_t position, size_t max_count, bool sums_crcs, RecordScan *scan);
+void scan_records(Bytes buffer, size_t position, size_t max_count, RecordScan *scan);
 
 #endif

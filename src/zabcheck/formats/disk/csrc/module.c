@@ -24,19 +24,16 @@ static bool check_position(Bytes buffer, Py_ssize_t position) {
 static PyObject *module_scan_records(PyObject *Py_UNUSED(module), PyObject *args) {
     Bytes buffer;
     Py_ssize_t position, max_count;
-    int sums_crcs;
-    if (!PyArg_ParseTuple(args, "O&nnp", to_bytes, &buffer, &position, &max_count, &sums_crcs) ||
-        !check_position(buffer, position))
+    if (!PyArg_ParseTuple(args, "O&nn", to_bytes, &buffer, &position, &max_count) || !check_position(buffer, position))
         return NULL;
     RecordScan *scan = malloc(sizeof *scan);
     if (!scan) return PyErr_NoMemory();
     Py_BEGIN_ALLOW_THREADS
-    scan_records(buffer, (size_t)position, (size_t)max_count, sums_crcs, scan);
+    scan_records(buffer, (size_t)position, (size_t)max_count, scan);
     Py_END_ALLOW_THREADS
-    PyObject *result = Py_BuildValue("ny#y#K", (Py_ssize_t)scan->end, (const char *)scan->fingerprints,
+    PyObject *result = Py_BuildValue("ny#y#", (Py_ssize_t)scan->end, (const char *)scan->fingerprints,
                                      (Py_ssize_t)(scan->count * sizeof *scan->fingerprints),
-                                     (const char *)scan->headers, (Py_ssize_t)(scan->count * sizeof *scan->headers),
-                                     (unsigned long long)scan->crc_sum);
+                                     (const char *)scan->headers, (Py_ssize_t)(scan->count * sizeof *scan->headers));
     free(scan);
     return result;
 }
@@ -73,7 +70,4 @@ static PyMethodDef functions[] = {
 static struct PyModuleDef module_def = {
     PyModuleDef_HEAD_INIT, "_native", "The native disk readers.", -1, functions, NULL, NULL, NULL, NULL};
 
-PyMODINIT_FUNC PyInit__native(void) {
-    init_crc32();
-    return PyModule_Create(&module_def);
-}
+PyMODINIT_FUNC PyInit__native(void) { return PyModule_Create(&module_def); }
