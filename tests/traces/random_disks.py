@@ -1,6 +1,6 @@
 """Generates disks for comparing the native readers with the Python ones, and makes those comparisons.
 
-The transactions need not make sense: the two implementations must also agree on those that fail.
+The transactions need not make sense: the readers must also agree on those that fail.
 """
 
 from __future__ import annotations
@@ -27,7 +27,6 @@ from zabcheck.traces import rule_engine, threads
 from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.event import Record
 from zabcheck.traces.ingest.opening import open_recording
-from zabcheck.traces.readers.disks import replica_tree
 from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.readers.disks.log_index import index_logs
 from zabcheck.traces.readers.disks.record_runs import RunGroup, merge_disks
@@ -191,7 +190,6 @@ def shrink_limits(random: Random):
             (transaction_log, "CHUNK_SIZE", chunk_size),
             (disk_consistency, "MAX_CACHED_RECORDS", random.choice((10, 40, 1000))),
             (rule_engine, "MIN_RUN_LENGTH", random.choice((2, 8))),
-            (replica_tree, "PROGRESS_INTERVAL", 3),
             (threads, "MIN_PARALLEL_SIZE", random.choice((0, 2**20))),
         ):
             patches.enter_context(mock.patch.object(module, name, value))

@@ -7,7 +7,7 @@ from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
-from zabcheck.traces.readers.disks.replica_tree import PROGRESS_INTERVAL, unpack_node
+from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import PathDifference
 
@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
 MAX_LISTED_DIFFERENCES = 1000
+# In znodes.
+PROGRESS_INTERVAL = 16_384
 
 # In the order of `_extract_fields`. The pzxid is left to the digest, because before ZOOKEEPER-3145 it cannot be
 # recovered from a fuzzy snapshot.

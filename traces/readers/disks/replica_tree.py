@@ -44,17 +44,16 @@ if TYPE_CHECKING:
 
 # The number of unpacked znodes at which all are packed again.
 MAX_UNPACKED_NODES = 50_000
-# In znodes.
-PROGRESS_INTERVAL = 16_384
 # Znodes below this path are not part of the digest.
 SYSTEM_PREFIX = "/zookeeper/"
 
 # Replaces a znode's data: the CRC-32 of the path and the data, and the length of the data.
 _DATA_SUMMARY = Struct(">II")
-# A packed znode is its encoded Stat followed by these fields: the data summary and the index in the `AclTable`.
-_PACKED_TAIL = Struct(">III")
+# A packed znode is its encoded Stat, the data summary and the index in the `AclTable`.
+_PACKED = Struct(f">{STAT.size}sIII")
 _DIGESTED_STAT = Struct(">qqqqqiiiq")
-_NO_OWNER = bytes(8)
+# The ACL key, mzxid, ephemeralOwner and pzxid of a znode in a snapshot.
+_NEEDED_FIELDS = Struct(">q8xQ28xqQ")
 
 
 class UnpackedNode(NamedTuple):
@@ -149,40 +148,42 @@ class ReplicaTree(BaseDataTree):
         periodically with the number of znodes read.
         """
         self.nodes, self._node_digests = {}, {}
-        packed, digest, highest_zxid = self.packed, 0, bytes(8)
-        acl_indexes: dict[bytes, int] = {}
-        # This loop runs once per znode, so it slices the encoded ACL key and Stat instead of decoding them.
-        for count, (encoded_path, data, tail) in enumerate(snapshot.read_encoded()):
-            if count % PROGRESS_INTERVAL == 0:
-                report(count)
+        packed, digest, highest_zxid = self.packed, 0, 0
+        acl_indexes: dict[int, int] = {}
+        checked_parent = None
+        snapshot.on_refill = lambda: report(len(packed))
+        # This loop runs once per znode, so it decodes only the fields that it needs.
+        for encoded_path, data, tail in snapshot.read_encoded():
             path = encoded_path.decode("utf-8", "replace") or "/"
-            if path == CONFIG_NODE:
+            is_digested = not path.startswith(SYSTEM_PREFIX)
+            if not is_digested and path == CONFIG_NODE:
                 continue
-            if encoded_path and (path.rpartition("/")[0] or "/") not in packed:
-                raise UnreadableError(snapshot.source.name, None, "a znode has no parent")
-            if (acl_index := acl_indexes.get(tail[:8])) is None:
-                acl_index = acl_indexes[tail[:8]] = self._look_up_acl(snapshot, tail[:8])
+            if encoded_path and (parent := path.rpartition("/")[0]) != checked_parent:
+                if (parent or "/") not in packed:
+                    raise UnreadableError(snapshot.source.name, None, "a znode has no parent")
+                checked_parent = parent
+            acl_key, mzxid, owner, pzxid = _NEEDED_FIELDS.unpack(tail)
+            if acl_key not in acl_indexes:
+                acl_indexes[acl_key] = self._look_up_acl(snapshot, acl_key)
             data = data or b""  # noqa: PLW2901 - null and empty data have the same digest
             checksum = crc32(data, crc32(encoded_path))
-            entry = tail[8:] + _PACKED_TAIL.pack(checksum, len(data), acl_index)
+            entry = _PACKED.pack(tail[8:], checksum, len(data), acl_indexes[acl_key])
             packed[path] = shared if (shared := similar.get(path)) == entry else entry
-            mzxid, pzxid = tail[16:24], tail[60:]
             if mzxid > highest_zxid or pzxid > highest_zxid:
                 highest_zxid = max(mzxid, pzxid)
-            if not path.startswith(SYSTEM_PREFIX):
-                digest += crc32(tail[8:24] + pzxid + tail[24:60], checksum)
-            if tail[52:60] != _NO_OWNER and is_session_id(owner := int.from_bytes(tail[52:60], signed=True)):
+            if is_digested:
+                digest += crc32(entry[:16] + entry[52:60] + entry[16:52], checksum)
+            if owner and is_session_id(owner):
                 self.ephemerals.setdefault(owner, {})[path] = None
             if not path.isascii():
                 self.non_ascii_path_count += 1
         if not packed:
             raise UnreadableError(snapshot.source.name, None, "the root znode is missing")
         self.digest = digest
-        return int.from_bytes(highest_zxid)
+        return highest_zxid
 
-    def _look_up_acl(self, snapshot: SnapshotReader, encoded_key: bytes) -> int:
+    def _look_up_acl(self, snapshot: SnapshotReader, key: int) -> int:
         """Return the index of an ACL. One that is missing from a fuzzy snapshot is empty until replay sets it."""
-        key = int.from_bytes(encoded_key, signed=True)
         return self._acl_table.intern(OPEN_ACL_UNSAFE if key == OPEN_ACL_KEY else snapshot.acls.get(key, ()))
 
     def replay(self, payload: bytes) -> int | None:
