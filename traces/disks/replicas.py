@@ -17,7 +17,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
 from itertools import chain
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
@@ -27,7 +26,7 @@ from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.disks.equal_records import group_by_history, replays_reused_zxid
-from zabcheck.traces.disks.own_tree import TreeInput, build_trees, with_fastest_tree
+from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.repeated_records import may_replay_differently
 from zabcheck.traces.disks.replay_plan import (
     History,
@@ -41,9 +40,10 @@ from zabcheck.traces.disks.replay_plan import (
 from zabcheck.traces.disks.replica_rebuild import (
     LoadedSnapshot,
     load_snapshot,
-    rebuild_tree,
+    start_rebuild,
     starts_at_empty_tree,
 )
+from zabcheck.traces.disks.shared_replay import replay_all
 from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.disks.wrong_replicas import (
     find_incomplete_servers,
@@ -53,7 +53,6 @@ from zabcheck.traces.disks.wrong_replicas import (
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.disks.log_index import clip_runs, index_logs, read_segments
-from zabcheck.traces.readers.disks.native_tree import NativeTree
 from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree, decode_known_txn
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import Replica, ReplicaComparison, SkippedReplica, SkipReason
@@ -87,17 +86,15 @@ def compare_replicas(disks: Mapping[int, Sequence[Source]]) -> ReplicaComparison
     At a limit, the comparison is unfinished.
     """
     try:
-        return with_fastest_tree(partial(_compare_histories, disks))
+        return _compare_histories(disks)
     except StopSearch as stop:
         return ReplicaComparison(unfinished=stop.reason)
 
 
-def _compare_histories(
-    disks: Mapping[int, Sequence[Source]], tree_class: type[ReplicaTree | NativeTree]
-) -> ReplicaComparison:
+def _compare_histories(disks: Mapping[int, Sequence[Source]]) -> ReplicaComparison:
     """Compare the trees. If the servers have different histories, advance each only with the logs of its own."""
     acl_table = AclTable()
-    comparator = _Comparator(disks, tree_class, acl_table)
+    comparator = _Comparator(disks, acl_table)
     result = comparator.compare()
     # A second history shows as a divergence, so a sound ensemble does not pay for the search.
     if not result.is_diverged or len(histories := group_by_history(comparator.runs_by_server)) < 2:
@@ -106,7 +103,7 @@ def _compare_histories(
     parts: list[ReplicaComparison] = []
     trees: dict[int, Mapping[str, bytes]] = {}
     for servers in histories:
-        comparator = _Comparator({server: disks[server] for server in servers}, tree_class, acl_table)
+        comparator = _Comparator({server: disks[server] for server in servers}, acl_table)
         parts.append(comparator.compare())
         trees |= {each.server: comparator.trees[each.server] for each in parts[-1].replicas}
     diff = diff_trees(
@@ -151,15 +148,8 @@ class _Vote(NamedTuple):
 class _Comparator:
     """The state of one comparison."""
 
-    def __init__(
-        self,
-        disks: Mapping[int, Sequence[Source]],
-        tree_class: type[ReplicaTree | NativeTree],
-        acl_table: AclTable,
-    ) -> None:
-        self._tree_class = tree_class
-        # Python trees share memory, so they are built in turn.
-        self._thread_count = choose_thread_count(chain(*disks.values())) if tree_class is NativeTree else 1
+    def __init__(self, disks: Mapping[int, Sequence[Source]], acl_table: AclTable) -> None:
+        self._thread_count = choose_thread_count(chain(*disks.values()))
         self._disks = {
             server: _Disk(
                 sort_by_zxid(files, "snapshot"),
@@ -215,12 +205,13 @@ class _Comparator:
         }
         if from_empty or any(disk.snapshots for disk in self._disks.values()):
             map_in_threads(self._index_logs, servers, report_progress, self._thread_count)
-        map_in_threads(self._load_newest_snapshot, servers, report_progress, self._thread_count)
+        for server in servers:
+            self._load_newest_snapshot(server)
         has_epochs = all(disk.current_epoch for disk in self._disks.values() if disk.logs)
         for server, disk in self._disks.items():
             snapshot = self._pending.pop(server, None)
             if snapshot is None and server in from_empty:
-                snapshot = LoadedSnapshot(self._tree_class(self._acl_table))
+                snapshot = LoadedSnapshot(ReplicaTree(self._acl_table))
                 # The lost snapshots may have explained gaps in the log.
                 disk.links = [link._replace(is_certain=False) for link in find_links(disk.runs, [0], {})]
             else:
@@ -261,15 +252,14 @@ class _Comparator:
         disk = self._disks[server]
         disk.runs = index_logs(disk.logs, _make_reporter(on_progress, f"indexing server {server}", "records"))
 
-    def _load_newest_snapshot(self, server: int, on_progress: Callable[[str], None]) -> None:
+    def _load_newest_snapshot(self, server: int) -> None:
         """Add to `_pending` the newest valid snapshot that is not ahead of all logs in the server's present epoch."""
         disk = self._disks[server]
-        others = list(self._pending.values())  # a copy, because other threads may add to it
-        similar = max((snapshot.tree.packed for snapshot in others), key=len, default={})
-        report = _make_reporter(on_progress, f"loading the snapshot of server {server}", "znodes")
+        similar = max((snapshot.tree.packed for snapshot in self._pending.values()), key=len, default={})
+        report = _make_reporter(report_progress, f"loading the snapshot of server {server}", "znodes")
         for zxid, source in reversed(disk.snapshots):
             try:
-                snapshot = load_snapshot(zxid, source, self._tree_class(self._acl_table), similar, report)
+                snapshot = load_snapshot(zxid, source, ReplicaTree(self._acl_table), similar, report)
             except UnreadableError:
                 continue
             if (
@@ -312,25 +302,15 @@ class _Comparator:
 
     def _rebuild(self, plans: Mapping[int, ReplayPlan]) -> list[RebuiltTree]:
         """Replay the plans, and return the trees of the servers for which no transaction was missing."""
-        snapshots = {server: self._pending.pop(server) for server in plans}
         self.substituted.update(sid for sid, plan in plans.items() if plan.fills_gap(self._disks[sid].logs))
-        # Servers with equal snapshots and logs share one replay. Equality must be decided before any tree changes.
-        inputs = [_summarize_input(snapshots[server], plan) for server, plan in plans.items()]
-        originals = [list(plans)[inputs.index(summary)] for summary in inputs]
-        trees: dict[int, RebuiltTree] = {}
-        for server, original in zip(plans, originals, strict=True):
-            report = _make_reporter(report_progress, f"replaying the log of server {server}", "transactions")
-            try:
-                if original in trees:
-                    trees[server] = replace(trees[original], server=server)
-                else:
-                    snapshot = snapshots[server]
-                    start_digest = self._read_digest(server, snapshot.start)
-                    trees[server] = rebuild_tree(
-                        server, snapshot, start_digest, plans[server].segments, report
-                    )
-            except UnreadableError:
-                self._skipped[server] = SkipReason.INCOMPLETE_LOG
+        started: dict[int, RebuiltTree] = {}
+        for server in plans:
+            snapshot = self._pending.pop(server)
+            with suppress(UnreadableError):
+                started[server] = start_rebuild(server, snapshot, self._read_digest(server, snapshot.start))
+        failed = replay_all((tree, plans[server].segments) for server, tree in started.items())
+        trees = {server: tree for server, tree in started.items() if server not in failed}
+        self._skipped |= dict.fromkeys(plans.keys() - trees.keys(), SkipReason.INCOMPLETE_LOG)
         verified = {zxid for tree in trees.values() for zxid in tree.verified_epoch_starts}
         for server, tree in trees.items():
             # A mismatch right after a filled gap shows that the server never had the others' records.
@@ -499,13 +479,3 @@ def _read_current_epoch(files: Sequence[Source]) -> int:
 
 def _make_reporter(on_progress: Callable[[str], None], step: str, unit: str) -> Callable[[int], None]:
     return lambda count: on_progress(f"{step}, {count:,} {unit}")
-
-
-def _summarize_input(snapshot: LoadedSnapshot, plan: ReplayPlan) -> tuple[object, ...]:
-    """Return a value that is equal for two servers only if their replays are."""
-    return (
-        sum(segment.run.checksum for segment in plan.segments),
-        sum(segment.last - segment.first + 1 for segment in plan.segments),
-        (snapshot.start, snapshot.end, snapshot.digest_zxid, snapshot.digest),
-        snapshot.tree.packed,
-    )
