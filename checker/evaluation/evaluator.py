@@ -422,12 +422,12 @@ class Evaluator:
 
     def successors(self, state: State, instance: Instance) -> Iterator[tuple[tuple[int, ...], State]]:
         """Yield ``(choices, successor)`` for every combination of choices that enables ``instance`` in ``state``."""
-        transition = self.model.transitions[instance.name]
-        accessor, log = self._accessor, self.assertion_log
-        for _ in self._choices.iterate_runs():
+        transition, selection = self.model.transitions[instance.name], self.selection
+        accessor, log, choices = self._accessor, self.assertion_log, self._choices
+        for _ in choices.iterate_runs():
             log.begin(instance.name)
-            accessor.values = list(state)
-            if self.selection.clears_failed_assertions:
+            accessor.values = [*state]
+            if selection.clears_failed_assertions:
                 accessor.write(self.schema.failed_index, frozenset())
             checked_assertions.clear()
             _narration.clear()

@@ -9,7 +9,7 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.values import Exact, IdentityCache
+from zabcheck.checker.dsl.values import SELF_KEYED_TYPES, Exact, IdentityCache
 from zabcheck.checker.errors import locate_function
 from zabcheck.checker.evaluation.operation_names import OperationNames
 
@@ -23,9 +23,6 @@ StateIds = tuple[int, ...]
 
 # A function passed to Cell.apply, with its arguments other than the value.
 Operation = tuple["Callable[..., Any]", Exact]
-
-# No value of one of these types equals a value of another, so they need no `Exact` wrapper as dict keys.
-_SELF_KEYED_TYPES = frozenset((int, str, type(None)))
 
 
 class ValueInterner:
@@ -60,7 +57,7 @@ class ValueInterner:
 
     def intern(self, slot: int, value: Any) -> int:
         """Return the id of ``value`` in a slot, assigning one if the value is new."""
-        if type(value) in _SELF_KEYED_TYPES:
+        if type(value) in SELF_KEYED_TYPES:
             value_id = self._value_ids[slot].get(value)
             return self._add_value(slot, value) if value_id is None else value_id
         if cached := self._value_ids_by_identity.get((slot, id(value))):
@@ -72,7 +69,7 @@ class ValueInterner:
 
     def _add_value(self, slot: int, value: Any) -> int:
         """Assign the next id of a slot to a new value. The table builder extends the ``_add_*`` methods."""
-        key = value if type(value) in _SELF_KEYED_TYPES else Exact((value,))
+        key = value if type(value) in SELF_KEYED_TYPES else Exact((value,))
         value_id = self._value_ids[slot][key] = len(self.values[slot])
         self.values[slot].append(value)
         return value_id

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import Cell
 from zabcheck.checker.dsl.proxy_classes import reject_hidden_attributes
+from zabcheck.checker.dsl.value_pool import InvalidValueError, ValuePool
 from zabcheck.checker.dsl.values import (
     ATOMIC_TYPES,
     Exact,
@@ -142,10 +143,10 @@ class StateSchema:
         self._fixed_orders: dict[tuple[Any, ...], UnknownOrder] = {}
         self._has_unknown_order = False
         self._classes: dict[str, type] = {}
-        self._interned: dict[Exact, Any] = {}
-        # id() of each interned value. Most lookups hit this set, and so avoid hashing the value.
-        self._field_permutations: dict[tuple[tuple[Id, Id], ...], list[int]] = {}
+        self._pool = ValuePool(self._classes)
+        # id() of each value that a subclass stores in fields, and has interned itself.
         self._interned_ids: set[int] = set()
+        self._field_permutations: dict[tuple[tuple[Id, Id], ...], list[int]] = {}
         self._root = state
         if not is_record(state):
             raise ContractError(
@@ -346,8 +347,8 @@ class StateSchema:
         if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
             return value
         try:
-            return self._intern_value(value)
-        except ValueError as reason:
+            return self._pool.intern(value)
+        except InvalidValueError as reason:
             raise ContractError(
                 f"field '{self.fields[index].label}' cannot hold {reason}",
                 where=where or locate_caller(),
@@ -364,7 +365,7 @@ class StateSchema:
         """Return a projection's result interned; raise `ContractError` if it is not a valid value."""
         try:
             return self._intern_value(result)
-        except ValueError as reason:
+        except InvalidValueError as reason:
             raise ContractError(
                 f"the view function '{function.__qualname__}' returned {reason}",
                 where=locate_function(function),
@@ -388,17 +389,10 @@ class StateSchema:
         return function(value, *args)
 
     def _intern_value(self, value: Any) -> Any:
-        """Return the first-seen instance of ``value``; raise `ValueError` with the reason if it is invalid."""
+        """Return the first-seen instance of ``value``; raise `InvalidValueError` if it is invalid."""
         if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
             return value
-        try:
-            return self._interned[Exact((value,))]
-        except KeyError, TypeError:
-            if reason := explain_invalid_value(value, self._classes):
-                raise ValueError(reason) from None
-        self._interned[Exact((value,))] = value
-        self._interned_ids.add(id(value))
-        return value
+        return self._pool.intern(value)
 
     def build_proxy(self, accessor: StateAccessor) -> Any:
         """Return an object that has the attributes of a state and is backed by ``accessor``."""

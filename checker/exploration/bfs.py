@@ -23,10 +23,11 @@ from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
     from zabcheck.checker.counterexample.lasso import LivenessGraph
-    from zabcheck.checker.dsl.declarations import Declaration
+    from zabcheck.checker.dsl.declarations import Declaration, Instance
     from zabcheck.checker.evaluation.evaluator import State
 
-Parent = tuple["State", PathStep] | None
+# The state from which a state was first reached, with the fields of the `PathStep`, which is slow to create.
+Parent = tuple["State", "Instance", tuple[int, ...]] | None
 
 
 class InterpretedSearch:
@@ -88,21 +89,23 @@ class InterpretedSearch:
 
     def _find_varying_fields(self) -> set[int]:
         """Return the indices of the fields that do not have the same value in all visited states."""
-        states = iter(self.visited)
-        first = next(states, ())
-        constant = set(range(len(first)))
-        for state in states:
-            constant -= {index for index in constant if not is_same_value(state[index], first[index])}
-        return set(range(len(first))) - constant
+        return {
+            index
+            for index, first in enumerate(next(iter(self.visited), ()))
+            if any(
+                state[index] is not first and not is_same_value(state[index], first) for state in self.visited
+            )
+        }
 
     def _expand(self, state: State, next_frontier: list[State]) -> None:
         """Visit the successors of ``state``; if there are none, check for a deadlock."""
         stats, generated = self._stats, self._stats.generated
+        successors = self.problem.evaluator.successors
         for instance in self.problem.selection.transitions:
-            for choices, after in self.problem.evaluator.successors(state, instance):
+            for choices, after in successors(state, instance):
                 stats.generated += 1
                 stats.fired[instance.name] += 1
-                self._visit(after, (state, PathStep(instance, choices)), next_frontier)
+                self._visit(after, (state, instance, choices), next_frontier)
         if stats.generated == generated:
             stats.terminal += 1
             if final := self.problem.evaluator.find_deadlock(state):
@@ -129,8 +132,8 @@ class InterpretedSearch:
         """Return the initial state and the steps by which the search first reached ``state``."""
         path = []
         while (parent := self.visited[state]) is not None:
-            state, step = parent
-            path.append(step)
+            state, instance, choices = parent
+            path.append(PathStep(instance, choices))
         return state, path[::-1]
 
     def _trace_exception(self, function: Declaration) -> tuple[State, list[PathStep]]:

@@ -106,22 +106,22 @@ class InterpreterTrial(InterpretedSearch):
     def _time_window(self) -> float:
         """Return the CPU seconds per state to memoize the latest states; raise `TrialLostError` if misses are rare."""
         window = self._expanded[-max(MIN_WINDOW_STATES, int(WINDOW_SHARE * len(self.visited))) :]
-        start_time = self._clock()
-        if 2 * self._count_misses(window) < sum(self._native.miss_rates.values()) * len(window):
-            raise TrialLostError
-        return (self._clock() - start_time) / len(window)
-
-    def _count_misses(self, window: list[State]) -> int:
-        """Return the misses in ``window``, starting from empty tables. Only active safety properties count."""
+        enough_misses = sum(self._native.miss_rates.values()) * len(window) / 2
+        start_time, misses = self._clock(), 0
         memoized = MemoizedEvaluator(self.problem.evaluator)
-        for ids in map(memoized.intern_state, window):
-            self.poll()
-            for instance in self._transitions:
-                memoized.get_effects(instance, ids)
-            for prop, instance in self._predicates:
-                if (
-                    prop.kind in (PropertyKind.INVARIANT, PropertyKind.GOAL)
-                    and prop.name not in self._stats.hits
-                ):
-                    memoized.evaluate(prop, instance, ids)
-        return memoized.evaluations
+        for states, state in enumerate(window, 1):
+            misses += self._count_misses(memoized, state)
+            if misses >= enough_misses:
+                return (self._clock() - start_time) / states
+        raise TrialLostError
+
+    def _count_misses(self, memoized: MemoizedEvaluator, state: State) -> int:
+        """Memoize the evaluations in ``state``, and return the misses. Only active safety properties count."""
+        self.poll()
+        ids, earlier_misses = memoized.intern_state(state), memoized.evaluations
+        for instance in self._transitions:
+            memoized.get_effects(instance, ids)
+        for prop, instance in self._predicates:
+            if prop.kind in (PropertyKind.INVARIANT, PropertyKind.GOAL) and prop.name not in self._stats.hits:
+                memoized.evaluate(prop, instance, ids)
+        return memoized.evaluations - earlier_misses
