@@ -7,19 +7,38 @@ compare a component that it has stored before.
 
 from __future__ import annotations
 
-from typing import Any
+import dataclasses
+from functools import cache
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.values import (
     ATOMIC_TYPES,
+    LEAF_TYPES,
     SELF_KEYED_TYPES,
     Exact,
     explain_invalid_value,
     make_parts_getter,
 )
 
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
 
 class InvalidValueError(Exception):
     """A value is outside the grammar of `zabcheck.checker.dsl.values`. The argument is the reason."""
+
+
+@cache
+def _make_splitter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
+    """Return a function that lists an instance's components, if they and the class decide whether it is valid."""
+    if issubclass(kind, tuple):
+        may_have_attributes = kind.__dictoffset__ != 0
+        return None if may_have_attributes else make_parts_getter(kind)
+    parameters = getattr(kind, "__dataclass_params__", None)
+    if not (parameters and parameters.frozen) or issubclass(kind, (*LEAF_TYPES, frozenset)):
+        return None
+    # The components may omit a field that is not compared.
+    return make_parts_getter(kind) if all(f.compare for f in dataclasses.fields(kind)) else None
 
 
 class ValuePool:
@@ -38,40 +57,46 @@ class ValuePool:
         number = self._numbers_by_id.get(id(value))
         try:
             return self._values[self._find_number(value) if number is None else number]
-        except InvalidValueError, TypeError:  # the latter if a component is not hashable
-            if reason := explain_invalid_value(value, self._classes):
-                raise InvalidValueError(reason) from None
+        except InvalidValueError:
+            self._require_valid(value)  # this reason also names the fields that lead to the component
             raise
+
+    def _require_valid(self, value: Any) -> None:
+        if reason := explain_invalid_value(value, self._classes, self._numbers_by_id):
+            raise InvalidValueError(reason)
 
     def _find_number(self, value: Any) -> int:
         """Return the number of a value whose id is unknown. Validate and store the value if it is new."""
         kind, known = type(value), self._numbers_by_id
         is_builtin = kind is tuple or kind is frozenset
-        fresh_parts = []
+        split = None if is_builtin else _make_splitter(kind)
+        unknown_parts = []
         if is_builtin and SELF_KEYED_TYPES.issuperset(map(type, value)):
             key = value
-        elif is_builtin or (get_parts := make_parts_getter(kind)):
+        elif is_builtin or split:
             numbers = []
-            for part in value if is_builtin else get_parts(value):
+            for part in split(value) if split else value:
                 if (number := known.get(id(part))) is None:
                     number = self._find_number(part)
-                    fresh_parts.append((part, number))
+                    unknown_parts.append((part, number))
                 numbers.append(number)
             if kind is frozenset:
                 numbers.sort()
-            # hash() rejects an instance that no state could hold.
-            key = (kind, *numbers) if is_builtin else (kind, hash(value), *numbers)
+            key = (kind, *numbers)
+        elif kind in ATOMIC_TYPES:
+            key = (kind, value)
         else:
-            key = (kind, value if kind in ATOMIC_TYPES else Exact((value,)))
+            self._require_valid(value)
+            key = (kind, Exact((value,)))
         if (number := self._numbers_by_key.get(key)) is not None:
             return number
 
-        for part, number in fresh_parts:
+        for part, number in unknown_parts:
             self._components.append(part)
             known[id(part)] = number
-        # A tuple or frozenset of valid components is valid.
-        if not is_builtin and (reason := explain_invalid_value(value, self._classes, known)):
-            raise InvalidValueError(reason)
+        if split:
+            self._require_valid(value)
+            hash(value)  # an error in the class's __hash__ must be reported at the line that stores the value
         number = len(self._values)
         self._values.append(value)
         known[id(value)] = self._numbers_by_key[key] = number
