@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from zabcheck.checker.exploration.problem import Problem
 
 # The probe must find PROBE_STATES states in PROBE_SHARE of the native engine's CPU time for as many states.
-PROBE_STATES, PROBE_SHARE = 500, 0.25
+PROBE_STATES, PROBE_SHARE = 300, 0.4
 # Whenever its CPU time has grown by CHECK_GROWTH, a trial memoizes a window of the latest states.
 CHECK_GROWTH, MIN_WINDOW_STATES, WINDOW_SHARE = 1.25, 200, 0.01
 

@@ -143,7 +143,7 @@ def clock(monkeypatch):
     monkeypatch.setattr(InterpreterTrial, "_count_misses", count_window)
     monkeypatch.setattr(f"{FALLBACK}.time", SimpleNamespace(thread_time=clock))
     monkeypatch.setattr(f"{FALLBACK}.MIN_SAMPLE_STATES", 50)
-    monkeypatch.setattr(f"{TRIAL}.PROBE_STATES", 25)
+    monkeypatch.setattr(f"{TRIAL}.PROBE_STATES", 15)
     monkeypatch.setattr(f"{TRIAL}.MIN_WINDOW_STATES", 20)
     monkeypatch.setattr("zabcheck.checker.run.has_user_code", lambda _: False)  # skips the cross-check
     return clock
@@ -162,6 +162,12 @@ def test_falls_back_if_the_interpreter_is_much_faster(clock, golden):
 
 
 @pytest.mark.slow
+def test_falls_back_if_the_interpreter_is_three_times_as_fast(clock):
+    clock.state_cost = 1 / 3
+    assert check(clockwork, Scope()).engine == "interpreted"
+
+
+@pytest.mark.slow
 def test_misses_of_a_shipped_model_are_not_announced(clock, monkeypatch):
     monkeypatch.setattr(tick, "__module__", "zabcheck.model.clockwork")
     clock.state_cost, reports = 0.1, []
@@ -171,7 +177,7 @@ def test_misses_of_a_shipped_model_are_not_announced(clock, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("state_cost", [0.3, 1, 5])
+@pytest.mark.parametrize("state_cost", [0.45, 1, 5])
 def test_stays_native_unless_the_interpreter_is_much_faster(state_cost, clock):
     clock.state_cost = state_cost
     result = check(clockwork, Scope())
@@ -189,7 +195,7 @@ def test_timing_noise_does_not_prevent_the_fallback(start, clock):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("length", "state_cost"), [(450, 0.28), (450, 0.9), (900, 0.28), (6000, 0.28)])
+@pytest.mark.parametrize(("length", "state_cost"), [(450, 0.43), (450, 0.9), (900, 0.43), (6000, 0.43)])
 def test_failed_probes_waste_little(length, state_cost, clock):
     clock.state_cost = state_cost
     assert check(clockwork, Scope(length)).engine == "native"
