@@ -22,7 +22,6 @@ from zabcheck.checker.dsl.primitives import (
     checked_assertions,
     ignored_writes,
     reached_bound,
-    require,
     set_step_context,
 )
 from zabcheck.checker.dsl.values import Exact, is_same_value, make_unique_renderer, render, render_repr
@@ -30,7 +29,7 @@ from zabcheck.checker.errors import CheckerError, ContractError, locate_caller, 
 from zabcheck.checker.evaluation.assertion_log import AssertionLog
 from zabcheck.checker.evaluation.dict_order import get_ordered_paths
 from zabcheck.checker.evaluation.ignored_fields import pending_reads
-from zabcheck.checker.evaluation.model_calls import call_property, call_transition
+from zabcheck.checker.evaluation.model_calls import DISABLED, call_property, call_transition
 from zabcheck.checker.evaluation.sharing import tracked_model
 from zabcheck.checker.evaluation.state_schema import StateSchema
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
@@ -65,39 +64,45 @@ class ChoiceEnumerator:
 
     def choose(self, count: int) -> int:
         """Return the option for the next choice point of this run; 0 if the choice point is new."""
-        if self._position == len(self._choices):
+        position = self._position
+        if position == len(self._choices):
             self._choices.append(0)
             self._option_counts.append(count)
-        self._position += 1
-        return self._choices[self._position - 1]
+        self._position = position + 1
+        return self._choices[position]
 
     def fail(self, name: str) -> None:
         """Ignore a failed assertion; callers that check assertions use their own context."""
 
     def iterate_runs(self) -> Iterator[None]:
         """Yield once per combination. Run the function after each yield; `taken` then holds its choices."""
-        self.reset()
-        self._poll()
+        self.start()
         yield
         while self.advance():
             yield
 
+    def start(self) -> None:
+        """Poll, and prepare the first run."""
+        if self._choices:  # otherwise, the enumerator is already reset
+            self.reset()
+        self._poll()
+
     def reset(self) -> None:
-        """Prepare the first run."""
+        """Forget all choices."""
         self._choices, self._option_counts, self._position = [], [], 0
 
     def advance(self) -> bool:
         """Prepare the next run. If there is none, return false; the enumerator is then reset."""
         self._position = 0
+        choices = self._choices
         # Backtrack to the last choice point that has an untried option.
-        while self._choices and self._choices[-1] + 1 == self._option_counts[-1]:
-            self._choices.pop()
+        while choices:
+            if (option := choices.pop() + 1) != self._option_counts[-1]:
+                choices.append(option)
+                self._poll()
+                return True
             self._option_counts.pop()
-        if not self._choices:
-            return False
-        self._choices[-1] += 1
-        self._poll()
-        return True
+        return False
 
     @property
     def taken(self) -> tuple[int, ...]:
@@ -267,25 +272,34 @@ def find_false_constraint(constraints: tuple[Transition, ...], state: Any) -> Tr
 def run_transition(
     constraints: tuple[Transition, ...], transition: Transition, instance: Instance, state: Any, before: Any
 ) -> None:
-    """Run a transition instance on the proxy ``state``; raise `NotEnabled` if it is disabled.
+    """Like `try_transition`, but raise `NotEnabled`, or `BoundReached` after a false bound, if the step is disabled."""
+    if not try_transition(constraints, transition, instance, state, before):
+        raise reached_bound[0] if reached_bound else NotEnabled
+
+
+def try_transition(
+    constraints: tuple[Transition, ...], transition: Transition, instance: Instance, state: Any, before: Any
+) -> bool:
+    """Run a transition instance on the proxy ``state``, and return whether it is enabled.
 
     ``before`` is a read-only proxy of the same state. If a constraint is false, only its self-loop is enabled.
     """
-    ignored_writes.clear()
-    reached_bound.clear()
+    if ignored_writes or reached_bound:
+        ignored_writes.clear()
+        reached_bound.clear()
     if constraints or transition.is_constraint:
         false_constraint = find_false_constraint(constraints, before)
-        require(false_constraint is (transition if transition.is_constraint else None))
-        if false_constraint is not None:
-            return
+        if false_constraint is not None or transition.is_constraint:
+            return false_constraint is transition
     try:
         result = call_transition(instance, state)
     except BaseException as error:
-        if pending_reads or type(error) is not NotEnabled:
-            _attribute_error(transition, error)
+        _attribute_error(transition, error)
         raise
     if pending_reads:
         _attribute_error(transition, None)
+    if result is DISABLED:
+        return False
     if result is not None:
         with attribute_errors_to(transition):  # repr() may run model code
             raise ContractError(
@@ -293,6 +307,15 @@ def run_transition(
                 where=transition.where,
                 remedy="a transition modifies the state in place and returns None; use require() for guards",
             )
+    return True
+
+
+def _clear_step_records() -> None:
+    """Forget the assertions, narration and choices of the latest step."""
+    checked_assertions.clear()
+    _narration.clear()
+    if _choice_logs:
+        _choice_logs[-1].clear()
 
 
 def call_model_function[T](
@@ -368,6 +391,7 @@ class Evaluator:
         self._read_only_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._accessor))
         self._before_proxy = self.schema.build_proxy(ReadOnlyAccessor(self._before_accessor))
         self._choices = ChoiceEnumerator(poll)
+        self.choose = self._choices.choose  # the evaluator is the step context
         self._last_bound: BoundReached | None = None
 
     @cached_property
@@ -411,10 +435,6 @@ class Evaluator:
         """Return an instance's rendered arguments by parameter name."""
         return {name: self.render_value(value) for name, value in instance.named_arguments.items()}
 
-    def choose(self, count: int) -> int:
-        """Resolve a `choose` call of the current transition."""
-        return self._choices.choose(count)
-
     def fail(self, name: str) -> None:
         """Record a failed assertion in the successor state, if the assertion is selected."""
         if self.assertion_log.record(name):
@@ -424,39 +444,40 @@ class Evaluator:
         """Yield ``(choices, successor)`` for every combination of choices that enables ``instance`` in ``state``."""
         transition, selection = self.model.transitions[instance.name], self.selection
         accessor, log, choices = self._accessor, self.assertion_log, self._choices
-        for _ in choices.iterate_runs():
+        proxy, read_only_proxy = self._proxy, self._read_only_proxy
+        choices.start()
+        while True:
             log.begin(instance.name)
             accessor.values = [*state]
             if selection.clears_failed_assertions:
                 accessor.write(self.schema.failed_index, frozenset())
-            checked_assertions.clear()
-            _narration.clear()
-            if _choice_logs:
-                _choice_logs[-1].clear()
+            if checked_assertions or _narration or _choice_logs:
+                _clear_step_records()
             previous = set_step_context(self)
             try:
-                run_transition(
-                    self.selection.constraints, transition, instance, self._proxy, self._read_only_proxy
+                is_enabled = try_transition(
+                    selection.constraints, transition, instance, proxy, read_only_proxy
                 )
-                if self.selection.step_properties and not log.is_past_bound:
+                if is_enabled and selection.step_properties and not log.is_past_bound:
                     with attribute_errors_to(transition):
                         self._check_step_properties(state)
-            except NotEnabled:
-                if not (log.failed and log.finish(is_disabled=True)):
-                    continue
             except ContractError as error:
-                if not log.excuses(error):
+                if not (is_enabled := log.excuses(error)):
                     raise
             finally:
                 set_step_context(previous)
                 if reached_bound:
                     self._last_bound = reached_bound[0]
-                    self.has_reached_bound |= instance.name not in self.selection.unreliable
-            if log.failed and log.finish(is_disabled=False):
+                    self.has_reached_bound |= instance.name not in selection.unreliable
+            if log.failed and log.finish(is_disabled=not is_enabled):
                 self._cut_short(state)
-            else:
-                self.checked_assertions |= checked_assertions
-            yield self._choices.taken, State(accessor.values)
+                yield choices.taken, State(accessor.values)
+            elif is_enabled:
+                if checked_assertions:
+                    self.checked_assertions |= checked_assertions
+                yield choices.taken, State(accessor.values)
+            if not choices.advance():
+                return
 
     def _cut_short(self, state: State) -> None:
         """Undo the writes of the latest run from ``state``, and keep its failed assertions."""

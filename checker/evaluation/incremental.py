@@ -26,7 +26,7 @@ from zabcheck.checker.evaluation.evaluator import (
     attribute_errors_to,
     evaluate_property,
     find_false_constraint,
-    run_transition,
+    try_transition,
 )
 from zabcheck.checker.evaluation.ignored_fields import affects_fairness
 
@@ -254,7 +254,7 @@ class IncrementalEvaluator:
             checked_assertions.clear()
             try:
                 if self._checks_rules:
-                    run_transition((), transition, instance, self._proxy, None)
+                    is_disabled = not try_transition((), transition, instance, self._proxy, None)
                 else:
                     reached_bound.clear()
                     instance.function(self._proxy, *instance.arguments)

@@ -10,14 +10,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from zabcheck.checker.dsl.primitives import NotEnabled, set_step_context
+from zabcheck.checker.dsl.primitives import set_step_context
 from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.evaluator import (
     ChoiceEnumerator,
     PathStep,
     ReadOnlyAccessor,
     evaluate_property,
-    run_transition,
+    try_transition,
 )
 from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 
@@ -153,6 +153,7 @@ class MemoizedEvaluator(ValueInterner):
     def _run_transition(self, instance: Instance, ids: StateIds) -> tuple[list[int], InstanceEffects]:
         """Run a transition for all its choices; return the combined read path and the effects."""
         transition, accessor = self.evaluator.model.transitions[instance.name], self._accessor
+        constraints = self.evaluator.selection.constraints
         path: list[int] = []
         branches: list[Branch] = []
         writes = 0
@@ -161,14 +162,10 @@ class MemoizedEvaluator(ValueInterner):
         try:
             for _ in choices.iterate_runs():
                 accessor.begin(ids)
-                try:
-                    constraints = self.evaluator.selection.constraints
-                    run_transition(constraints, transition, instance, self._proxy, self._read_only_proxy)
+                if try_transition(constraints, transition, instance, self._proxy, self._read_only_proxy):
                     branches.append(self._build_branch(choices.taken))
                     for index in (*accessor.assigned, *accessor.applied):
                         writes |= 1 << index
-                except NotEnabled:
-                    pass
                 path += accessor.path
         finally:
             set_step_context(previous)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs, reject_lost_writes
-from zabcheck.checker.dsl.primitives import choose, set_step_context
+from zabcheck.checker.dsl.primitives import NotEnabled, choose, set_step_context
 from zabcheck.checker.evaluation.dict_order import DictOrderError, iteration_logs
 from zabcheck.checker.evaluation.sharing_probe import SharingProbe
 
@@ -15,17 +15,24 @@ if TYPE_CHECKING:
     from zabcheck.checker.dsl.declarations import Instance
 
 
+# What `call_transition` returns for a false guard. An exception is slow to pass through the callers.
+DISABLED = object()
+
+
 def call_transition(instance: Instance, state: Any) -> Any:
-    """Call a transition instance on the root proxy ``state``."""
+    """Call a transition instance on the root proxy ``state``; return its result, or `DISABLED`."""
     probe = getattr(state, "_probe_", None)
     log = AssignmentLog()
     assignment_logs.append(log)
     try:
         if probe is None:
-            return instance.function(state, *instance.arguments)
+            arguments = instance.arguments
+            return instance.function(state, *arguments) if arguments else instance.function(state)
         if type(probe) is SharingProbe:
             return _call_with_tracking(instance, state, probe)
         return _call_with_order_test(instance, (state,), (probe.accessor.snapshot(),))
+    except NotEnabled:
+        return DISABLED
     finally:
         assignment_logs.pop()
         if log:  # also after a false guard, which may have read the field that a write did not reach

@@ -19,6 +19,7 @@ from zabcheck.checker.exploration.problem import (
     StopSearch,
     read_current_memory,
 )
+from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
@@ -46,7 +47,11 @@ class InterpretedSearch:
     def run(self) -> SearchStats:
         """Search until the state space is exhausted, a property is violated or a limit is hit; then check liveness."""
         stats, evaluator = self._stats, self.problem.evaluator
-        with self.problem.enable_polling(self._get_progress), attach_path(evaluator, self._trace_exception):
+        with (
+            self.problem.enable_polling(self._get_progress),
+            collect_garbage_rarely(),
+            attach_path(evaluator, self._trace_exception),
+        ):
             try:
                 self._explore()
             except StopSearch as stop:

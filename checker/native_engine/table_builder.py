@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING, Any, cast
 from zabcheck.checker import _core
 from zabcheck.checker.dsl.model_exceptions import is_control_flow
 from zabcheck.checker.dsl.primitives import (
-    NotEnabled,
     _add_member,
     checked_assertions,
     reached_bound,
@@ -37,7 +36,7 @@ from zabcheck.checker.evaluation.evaluator import (
     ReadOnlyAccessor,
     attribute_errors_to,
     evaluate_property,
-    run_transition,
+    try_transition,
 )
 from zabcheck.checker.evaluation.read_tracking import (
     PreStateAccessor,
@@ -405,23 +404,20 @@ class TableBuilder(ValueInterner):
         if self.selection.clears_failed_assertions:
             tracker.write(self.schema.failed_index, frozenset())
         checked_assertions.clear()
-        is_enabled, if_disabled = False, FALSE
+        if_disabled = FALSE
         self.whole_set_reads.running = (
             declared.name if declared.name in self.layout.splittable_steps else None
         )
         try:
             try:
-                run_transition(
+                is_enabled = try_transition(
                     self.selection.constraints, declared, instance, self._state_proxy, self._read_only_proxy
                 )
             finally:
                 self.whole_set_reads.finish_run(tracker.fully_read)
-            if not log.is_past_bound:
+            if is_enabled and not log.is_past_bound:
                 with attribute_errors_to(declared):
                     self._check_step_properties()
-            is_enabled = True
-        except NotEnabled:
-            pass
         except ContractError as error:
             is_enabled = log.excuses(error)
             if not is_enabled and self._selector.abandoned_at is None:
