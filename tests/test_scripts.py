@@ -27,6 +27,14 @@ def test_click_benchmark_measures_every_model(monkeypatch, capsys):
     assert re.findall(r"(\S+) +2 clicks", capsys.readouterr().out) == list(models())
 
 
+@pytest.mark.slow
+def test_model_without_locality_agrees_with_its_plain_search(monkeypatch, capsys):
+    monkeypatch.syspath_prepend(ROOT / "benchmarks")
+    monkeypatch.setattr("sys.argv", ["without_locality.py", "--posts", "1", "--runs", "1"])
+    runpy.run_path(str(ROOT / "benchmarks/without_locality.py"), run_name="__main__")
+    assert capsys.readouterr().out.startswith("zabcheck: 13 states")
+
+
 def test_mutants_change_only_executed_protocol_code():
     list_mutants = runpy.run_path(str(ROOT / "benchmarks/_mutants.py"))["list_mutants"]
     source = """def on_ack(me, epoch):  # é
