@@ -29,7 +29,7 @@ class InvalidValueError(Exception):
 
 
 @cache
-def _make_splitter(kind: type) -> Callable[[Any], tuple[Any, ...]] | None:
+def _make_splitter(kind: Any) -> Callable[[Any], tuple[Any, ...]] | None:
     """Return a function that lists an instance's components, if they and the class decide whether it is valid."""
     if issubclass(kind, tuple):
         may_have_attributes = kind.__dictoffset__ != 0
@@ -67,7 +67,8 @@ class ValuePool:
 
     def _find_number(self, value: Any) -> int:
         """Return the number of a value whose id is unknown. Validate and store the value if it is new."""
-        kind, known = type(value), self._numbers_by_id
+        kind: Any = type(value)
+        known = self._numbers_by_id
         is_builtin = kind is tuple or kind is frozenset
         split = None if is_builtin else _make_splitter(kind)
         unknown_parts = []
