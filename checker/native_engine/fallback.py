@@ -36,7 +36,7 @@ MANY_MISSES = 20_000
 # A miss rate is falling if it is at most this fraction of the previous sample's rate.
 STEADY_RATIO = 0.75
 # CPU time before which a search never falls back, because it may be about to finish.
-GRACE_SECONDS = 0.3
+GRACE_SECONDS = 0.15
 # A probe that narrowly fails is repeated at the next sample, up to this many trials in total.
 MAX_TRIALS = 3
 
