@@ -269,14 +269,6 @@ def find_false_constraint(constraints: tuple[Transition, ...], state: Any) -> Tr
     return None
 
 
-def run_transition(
-    constraints: tuple[Transition, ...], transition: Transition, instance: Instance, state: Any, before: Any
-) -> None:
-    """Like `try_transition`, but raise `NotEnabled`, or `BoundReached` after a false bound, if the step is disabled."""
-    if not try_transition(constraints, transition, instance, state, before):
-        raise reached_bound[0] if reached_bound else NotEnabled
-
-
 def try_transition(
     constraints: tuple[Transition, ...], transition: Transition, instance: Instance, state: Any, before: Any
 ) -> bool:

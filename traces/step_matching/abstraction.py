@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.assignments import find_model_frame
 from zabcheck.checker.dsl.dict_of import DictOf, _list_keys
-from zabcheck.checker.dsl.primitives import BoundReached, NotEnabled, set_step_context
+from zabcheck.checker.dsl.primitives import reached_bound, set_step_context
 from zabcheck.checker.dsl.values import Exact
 from zabcheck.checker.evaluation.dict_order import iteration_logs
-from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, DirectAccessor, run_transition
+from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, DirectAccessor, try_transition
 from zabcheck.checker.evaluation.iteration_sites import find_chosen_attribute
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import raise_stop, run_within_limits
@@ -258,13 +258,10 @@ class AbstractSearch:
                 for _ in choices.iterate_runs():
                     run = _Run(self._summary, choices)
                     accessor.values, accessor.run, accessor.added = list(state), run, frozenset()
-                    try:
-                        run_transition((), transitions[instance.name], instance, self._proxy, None)
+                    if try_transition((), transitions[instance.name], instance, self._proxy, None):
                         successors.append(Exact(accessor.values))
-                    except BoundReached:
-                        raise StopSearch("a bound disables a step") from None
-                    except NotEnabled:
-                        pass
+                    elif reached_bound:
+                        raise StopSearch("a bound disables a step")
                     if run.uses_whole_dict or order_uses:
                         raise StopSearch("a step depends on a dict as a whole")
                     self._used_keys.update(key for _, key in run.items)
