@@ -82,7 +82,9 @@ def test_recording_page_has_compact_header(page: Page) -> None:
     with serve(load_endpoints(["src/zabcheck/recordings/lost-write.zip"])[0]) as server:
         tab = page.open(server.address)
         tab.wait_for_selector("#events [aria-current]")
-        assert measure_header(tab) <= MAX_HEADER_HEIGHT
+        assert measure_header(tab) <= tab.evaluate("innerHeight") / 2  # with the whole diagnosis
         assert tab.evaluate("document.documentElement.scrollWidth <= innerWidth")
         assert find_broken_words(tab, "#event th, #events") == []
         assert page.axe() == []
+        tab.click("#diagnosis summary")
+        assert measure_header(tab) <= MAX_HEADER_HEIGHT

@@ -220,5 +220,5 @@ def test_markup_in_names_is_shown_as_text(page: Page) -> None:
         tab.reload()
         wait_for_position(tab, "step 1 of 1")
         assert tab.title().startswith("<script>")
-        assert tab.locator("script").count() == 12
+        assert tab.locator("script").count() == tab.locator("head > script[src$='.js']").count() == 13
         assert tab.locator("img").count() == 0
