@@ -7,10 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.checker.drawn.gate import run_checks_in_process
 from zabcheck.cli.checking import search_runner
-from zabcheck.cli.exit_status import gate_messages
 from zabcheck.cli.main import main
-from zabcheck.gate import runner
 
 STEPS = """\
 from dataclasses import dataclass
@@ -72,18 +71,11 @@ def test_gate_lists_the_gaps(capsys):
 
 @pytest.mark.slow
 def test_gate_warns_that_states_are_not_merged(monkeypatch, capsys):
-    def run_in_this_process(_self, check, _allocation, report_fd, *_):
-        messages = {}
-        token = gate_messages.set(messages)
-        status = main([*check.command, "--quiet", "--json", f"/dev/fd/{report_fd}"])
-        gate_messages.reset(token)
-        return status, messages
-
     monkeypatch.setattr("zabcheck.testing.kazoo.frame_stack.CAN_READ_FRAMES", False)
     search_runner.warn_if_merging_is_off.cache_clear()
-    monkeypatch.setattr(runner.GateRunner, "_run_subprocess", run_in_this_process)
     Path("zabcheck.toml").write_text('[[check]]\nmodel = "client.py"\nmax-depth = 2\nexpect = "holds"\n')
-    assert main(["gate", "--junit", "gate.xml"]) == 3
+    with run_checks_in_process():
+        assert main(["gate", "--junit", "gate.xml"]) == 3
     assert f"Warning: {MERGING}" in capsys.readouterr().out
     assert MERGING in Path("gate.xml").read_text()
 
