@@ -59,7 +59,7 @@ class RecordingEndpoints(Endpoints):
         self._events = EventList(timeline, outcome)
 
     def _describe_recording(self, _: dict[str, Any]) -> dict[str, Any]:
-        """Return the verdict, tracks and findings of the recording, and the event to open first."""
+        """Return the status, tracks and findings of the recording, and the event to open first."""
         outcome, events = self._outcome, self._events
         findings = [
             self._serialize_finding(finding) for finding in merge_duplicate_findings(outcome.findings)

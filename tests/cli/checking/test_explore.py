@@ -84,7 +84,7 @@ def test_opens_a_recording(start: Callable[..., subprocess.Popen[str]]) -> None:
         about = fetch_about(read_url(process))
         process.send_signal(signal.SIGINT)
         process.communicate(timeout=60)
-    assert about["verdict"] == "conforms"
+    assert (about["status"], about["passed"]) == ("healthy", True)
     assert about["title"] == str(path)
 
 
