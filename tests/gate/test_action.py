@@ -130,7 +130,7 @@ def test_unsuccessful_gate_annotates_and_saves_cache(
     assert job.outputs["junit"] == "zabcheck.xml"
     assert (folder / "zabcheck.xml").exists()
     uploaded = [inputs["path"] for action, inputs in job.used if action == "actions/upload-artifact"]
-    assert uploaded == (["zabcheck-evidence"] if verdict == "failed" else [])
+    assert uploaded == (["zabcheck-evidence"] if verdict in ("failed", "undecided") else [])
     assert job.used[-1][0] == "actions/cache/save", "the cache is not saved after a failure"
 
 
