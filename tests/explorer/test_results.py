@@ -92,6 +92,20 @@ def test_an_edit_of_an_imported_module_needs_a_restart(place):
         endpoints.dispatch("about", {})
 
 
+@pytest.mark.slow
+def test_an_edit_of_a_module_that_is_loaded_by_path_needs_a_restart():
+    Path("limits.py").write_text("LIMIT = 3\n")
+    load = "import importlib.util as u\nspec = u.spec_from_file_location('x', 'limits.py')"
+    Path("by_path.py").write_text(
+        f"{COUNTER}\n{load}\nx = u.module_from_spec(spec)\nspec.loader.exec_module(x)\n"
+    )
+    endpoints, _ = load_endpoints(["by_path.py"])
+    assert endpoints.dispatch("about", {})
+    Path("limits.py").write_text("LIMIT = 4\n")
+    with pytest.raises(Exception, match=r"limits\.py has changed"):
+        endpoints.dispatch("about", {})
+
+
 @pytest.mark.parametrize(
     ("old", "new", "headline", "steps"),
     [

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-import inspect
 import sys
 from functools import cache
 from pathlib import Path
+from types import ModuleType
 
 from zabcheck.checker.errors import CheckerError
 
@@ -39,11 +39,21 @@ class SourceWatch:
     def _add_new_modules(self) -> None:
         for name in sys.modules.keys() - self._names:
             self._names.add(name)
-            # An ordinary access would run a module that loads lazily.
-            file = inspect.getattr_static(sys.modules.get(name), "__file__", None)
-            if isinstance(file, str) and name.partition(".")[0] not in sys.stdlib_module_names:
-                path = Path(file).absolute()
-                self._digests.setdefault(path, _read_digest(path))
+            module = sys.modules.get(name)
+            if isinstance(module, ModuleType) and name.partition(".")[0] not in sys.stdlib_module_names:
+                self._add_module(module)
+
+    def _add_module(self, module: ModuleType) -> None:
+        """Add a module and those that it has loaded by path, which ``sys.modules`` need not have."""
+        # An ordinary access would run a module that loads lazily.
+        attributes = object.__getattribute__(module, "__dict__")
+        file = attributes.get("__file__")
+        if not isinstance(file, str) or (path := Path(file).absolute()) in self._digests:
+            return
+        self._digests[path] = _read_digest(path)
+        for value in list(attributes.values()):
+            if type(value) is ModuleType and sys.modules.get(value.__name__) is not value:
+                self._add_module(value)
 
 
 def _read_digest(file: Path) -> bytes | None:
