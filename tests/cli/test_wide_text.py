@@ -31,12 +31,12 @@ def _work_in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def assert_no_pass(name, content):
+def assert_no_pass(name, content, refusal=REFUSAL):
     root = save(serving(), Path("logs"))
     (root / name).write_bytes(gzip.compress(content) if name.endswith(".gz") else content)
     outcome = validate(root)
     assert (outcome.status, outcome.safety) == (Status.INCONCLUSIVE, "undecided")
-    assert any(f"{name}: {REFUSAL}" in each.detail and "iconv" in each.detail for each in outcome.problems)
+    assert any(f"{name}: {refusal}" in each.detail and "iconv" in each.detail for each in outcome.problems)
 
 
 @each_encoding
@@ -47,6 +47,21 @@ def test_an_older_log_is_not_skipped(encode):
 @pytest.mark.parametrize("name", ["s1/zookeeper.log.2.gz", "s1/srvr.txt", "s1/zoo.cfg", "export.csv"])
 def test_no_name_lets_it_pass(name):
     assert_no_pass(name, "any text".encode("utf-16"))
+
+
+MIXTURES = {
+    "in the middle": lambda wide: LOG.encode() + wide + f"\n{LOG}".encode(),
+    "at the end": lambda wide: LOG.encode() + wide,
+    "after a banner": lambda wide: b"collected by an operator\n" + wide,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-be", "utf-32"])
+@pytest.mark.parametrize("name", ["s1/zookeeper.log", "s1/zookeeper.log.1.gz", "s1/zookeeper-2.log"])
+@pytest.mark.parametrize("mixture", MIXTURES)
+def test_a_part_of_a_log_is_not_skipped(mixture, name, encoding):
+    assert_no_pass(name, MIXTURES[mixture](LOG.encode(encoding)), f"a part of {REFUSAL}")
 
 
 def test_a_document_is_no_evidence():

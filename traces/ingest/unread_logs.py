@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.preview import read_preview
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, Kind
+from zabcheck.formats.text import WideTextError, has_wide_log_lines
+from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, SEARCHED_COMPRESSED_BYTES, Kind
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.lines import LayoutCache
@@ -91,6 +92,9 @@ class UnreadFiles:
         if source.basename.startswith("."):
             return None
         preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
+        is_log = is_marked or LOG_NAME_PATTERN.search(source.basename)
+        if is_log and has_wide_log_lines(read_preview(source, SEARCHED_COMPRESSED_BYTES).content):
+            return WideTextError(source.name, is_partly=True)
         if preview.compression and not (is_dispensable or preview.is_complete):
             preview = read_preview(source, MAX_DECODED_BYTES)
         are_later = set(self._compare_times(source, preview)) if preview.compression else set()

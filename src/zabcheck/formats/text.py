@@ -9,10 +9,17 @@ from zabcheck.formats.errors import UnreadableError
 
 # A byte order mark of UTF-16 or UTF-32, or ASCII characters with their padding.
 _WIDE_START_PATTERN = re.compile(rb"\xff\xfe|(?:\0\0)?\xfe\xff|\0{0,3}(?:[\t-~]\0(?:\0\0)?){7}")
+# A time of day with such padding.
+_WIDE_TIME_PATTERN = re.compile(rb":\0{1,3}\d\0{1,3}\d\0{1,3}:\0{1,3}\d\0{1,3}\d")
 
 
 class WideTextError(UnreadableError):
     """A file is in UTF-16 or UTF-32, so nothing is known about its content."""
+
+    def __init__(self, name: str, *, is_partly: bool = False) -> None:
+        subject, target = ("a part of the file", "that part") if is_partly else ("the file", "it")
+        hint = f"replace {target} with a copy in UTF-8, such as the output of `iconv -f UTF-16 -t UTF-8 FILE`"
+        super().__init__(name, None, f"{subject} is UTF-16 or UTF-32 text", hint=hint)
 
 
 def decode(content: bytes, errors: str = "replace") -> str:
@@ -27,5 +34,9 @@ def strip_byte_order_mark(content: bytes) -> bytes:
 def refuse_wide_text(name: str, head: bytes) -> None:
     """Raise `WideTextError` if a file that starts with ``head`` is in UTF-16 or UTF-32."""
     if _WIDE_START_PATTERN.match(head):
-        hint = "replace it with a copy in UTF-8, such as the output of `iconv -f UTF-16 -t UTF-8 FILE`"
-        raise WideTextError(name, None, "the file is UTF-16 or UTF-32 text", hint=hint)
+        raise WideTextError(name)
+
+
+def has_wide_log_lines(content: bytes) -> bool:
+    """Return whether any part of a log is in UTF-16 or UTF-32, as after ``>>`` in Windows PowerShell 5."""
+    return b"\0" in content and bool(_WIDE_TIME_PATTERN.search(content))

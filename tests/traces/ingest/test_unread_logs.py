@@ -231,7 +231,6 @@ def test_current_file_stays_last_after_a_clock_step(home):
 
 
 DAMAGED_ENDS = {
-    "UTF-16 after UTF-8": HEALTHY + OUTAGE.decode().encode("utf-16-le"),
     "CR after LF": HEALTHY + b"\tat x\n" * 4000 + OUTAGE.replace(b"\n", b"\r"),
     "gzip after text": HEALTHY + gzip.compress(OUTAGE),
     "NUL": HEALTHY + bytes(500),

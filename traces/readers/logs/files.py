@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Literal
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE, Source
+from zabcheck.formats.text import WideTextError, has_wide_log_lines
 from zabcheck.traces.readers.logs.chunks import open_reversed, read_chunks
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, LogLine, parse_lines, read_log_lines
@@ -103,8 +104,16 @@ class ServerLog(Source):
         """Yield the result of `scan_chunks` for the whole file, with the lines of all its servers."""
         with ExitStack() as resources:
             chunks, renumber = self._open_chunks(resources)
-            for lines in scan_chunks(chunks, self.name, LayoutCache(self.layouts), self.origins):
+            for lines in scan_chunks(
+                map(self._refuse_wide_lines, chunks), self.name, LayoutCache(self.layouts), self.origins
+            ):
                 yield list(map(renumber, lines))
+
+    def _refuse_wide_lines(self, chunk: bytes) -> bytes:
+        """The parser would skip them, as it does any line without a header."""
+        if has_wide_log_lines(chunk):
+            raise WideTextError(self.name, is_partly=True)
+        return chunk
 
     def _open_chunks(self, resources: ExitStack) -> tuple[Iterator[bytes], Callable[[LogLine], LogLine]]:
         """Return the chunks in chronological order, and a function that gives a line its number in the file."""
