@@ -36,7 +36,9 @@ def assert_no_pass(name, content, refusal=REFUSAL):
     (root / name).write_bytes(gzip.compress(content) if name.endswith(".gz") else content)
     outcome = validate(root)
     assert (outcome.status, outcome.safety) == (Status.INCONCLUSIVE, "undecided")
-    assert any(f"{name}: {refusal}" in each.detail and "iconv" in each.detail for each in outcome.problems)
+    assert any(
+        f"{name}: {refusal}" in each.detail and each.detail.count("iconv") == 1 for each in outcome.problems
+    )
 
 
 @each_encoding
