@@ -198,6 +198,9 @@ class LiveValidator:
         for file in files:
             if file.scan:
                 file.scan.clear()
+        for file in files:
+            with suppress(UnreadableError):  # the scan keeps its error, which rules out a pass
+                file.find_last_time()
         self.recording = recording = _check_lines_again(self.recording, files)
         found = recording.files
         if found.disks or found.histories or found.captures or found.event_files:

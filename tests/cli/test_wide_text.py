@@ -10,6 +10,8 @@ from tests.traces.outages import save, serving
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.format_versions import ARCHIVE_MARKER
+from zabcheck.traces.ingest.opening import open_recording
+from zabcheck.traces.live import LiveValidator
 from zabcheck.traces.results.status import Status
 
 REFUSAL = "the file is UTF-16 or UTF-32 text"
@@ -64,6 +66,20 @@ MIXTURES = {
 @pytest.mark.parametrize("mixture", MIXTURES)
 def test_a_part_of_a_log_is_not_skipped(mixture, name, encoding):
     assert_no_pass(name, MIXTURES[mixture](LOG.encode(encoding)), f"a part of {REFUSAL}")
+
+
+@pytest.mark.parametrize("is_appended", [False, True])
+def test_following_the_logs_ends_without_a_pass(is_appended):
+    root, wide = save(serving(), Path("logs")), LOG.encode("utf-16") + b"\n"
+    (root / "s1/zookeeper.log").write_bytes(LOG.encode() + (b"" if is_appended else wide))
+    live = LiveValidator(open_recording([str(root)]))
+    list(live.poll_events())
+    with (root / "s1/zookeeper.log").open("ab") as file:
+        file.write(wide if is_appended else b"")
+    list(live.poll_events())
+    outcome = live.finish()
+    assert outcome.status is Status.INCONCLUSIVE
+    assert any(REFUSAL in each.detail for each in outcome.problems)
 
 
 def test_a_document_is_no_evidence():
