@@ -17,6 +17,7 @@ from tests.reports.consumers import without_times
 from tests.traces.outages import write
 from zabcheck.checker.diagnostics import StopCause, StopReason
 from zabcheck.cli.main import main
+from zabcheck.gate.config import read_gate_file
 from zabcheck.gate.expectation import parse_expectation
 
 TINY = 'model = "zab"\nservers = 2\ntimeouts = 0\ntransactions = 1\nepochs = 1\nrestarts = 0\n'
@@ -276,3 +277,10 @@ def test_failure_is_explained_and_reproduced_from_the_working_directory(tmp_path
     assert out.startswith("gate failed: ")
     assert re.findall(r"Rerun: +(.*)", out) == ["cd ci && zabcheck check two-phase-commit --variant hasty"]
     assert "\n  1. " in out, "the counterexample is missing"
+
+
+@pytest.mark.parametrize("line_end", ["\r\n", "\r"])
+def test_reads_any_line_ends(line_end, tmp_path):
+    path = tmp_path / "zabcheck.toml"
+    path.write_bytes(line_end.join(("[[check]]", 'model = "zab"', 'expect = "holds"', "")).encode())
+    assert [table.values for table in read_gate_file(path).tables] == [{"model": "zab", "expect": "holds"}]

@@ -147,7 +147,7 @@ def _read_text(path: Path) -> str:
         raise UsageError(
             f"{path}:1: {GATE_FILE_SIZE.describe_excess('the file')}", hint="split it into several gate files"
         )
-    text = decode(content, "strict").replace("\r\n", "\n")
+    text = decode(content, "strict").replace("\r\n", "\n").replace("\r", "\n")
     if LONG_KEY_PATTERN.search(text):  # `tomllib` takes quadratic time and memory for a dotted key
         raise UsageError(f"{path}:1: {GATE_NESTING.describe_excess('a dotted key')}")
     return text
