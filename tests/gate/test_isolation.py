@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from tests.cli.conftest import COUNTER, HEADER
 from zabcheck.checker.native_engine.persistence.cache import find_directory
 from zabcheck.cli.main import main
+from zabcheck.gate.fork_server import PRELOADED_MODULES
 
 pytestmark = pytest.mark.slow
 
@@ -58,6 +60,12 @@ def test_a_check_inherits_no_change_of_an_earlier_one():
 def test_a_check_that_dies_is_undecided_and_the_next_one_runs(end, reason):
     first, second = run_gate(f"import os, time\n{end}", "")
     assert (first, second[0]) == (("undecided", f"the check's process {reason}"), "passed")
+
+
+def test_the_preloaded_modules_exist():
+    """The server ignores a failed import, so a renamed module would only make each check slower."""
+    names = {name for modules in PRELOADED_MODULES.values() for name in modules}
+    assert [name for name in names if not find_spec(f"zabcheck.{name}")] == []
 
 
 def test_each_gate_has_the_current_environment(monkeypatch):
