@@ -91,10 +91,10 @@ class UnreadFiles:
         """Return the error for an unrecognized file that may be a server's newest log, by its name or its marks."""
         if source.basename.startswith("."):
             return None
-        preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
         is_log = is_marked or LOG_NAME_PATTERN.search(source.basename)
         if is_log and has_wide_log_lines(read_preview(source, SEARCHED_COMPRESSED_BYTES).content):
             return WideTextError(source.name, is_partly=True)
+        preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
         if preview.compression and not (is_dispensable or preview.is_complete):
             preview = read_preview(source, MAX_DECODED_BYTES)
         are_later = set(self._compare_times(source, preview)) if preview.compression else set()

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import hashlib
 import sys
 from functools import cache
 from pathlib import Path
 from types import ModuleType
 
 from zabcheck.checker.errors import CheckerError
+from zabcheck.checker.native_engine.persistence.cache import hash_file
 
 
 class StaleSourceError(CheckerError):
@@ -23,7 +23,7 @@ class SourceWatch:
 
     def __init__(self) -> None:
         self._names: set[str] = set()
-        self._digests: dict[Path, bytes | None] = {}
+        self._digests: dict[Path, str | None] = {}
         self._add_new_modules()
 
     def require_unchanged(self) -> None:
@@ -56,7 +56,7 @@ class SourceWatch:
                 self._add_module(value)
 
 
-def _read_digest(file: Path) -> bytes | None:
+def _read_digest(file: Path) -> str | None:
     try:
         status = file.stat()
         return _hash_file(file, (status.st_ino, status.st_ctime_ns, status.st_size))
@@ -65,5 +65,5 @@ def _read_digest(file: Path) -> bytes | None:
 
 
 @cache
-def _hash_file(file: Path, _version: tuple[int, ...]) -> bytes:
-    return hashlib.sha256(file.read_bytes()).digest()
+def _hash_file(file: Path, _version: tuple[int, ...]) -> str:
+    return hash_file(file)

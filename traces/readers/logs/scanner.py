@@ -134,9 +134,8 @@ class _Scanner:
             if parser.open_records
             else (len(keyword_ends), self._merger.extend)
         )
-        ends = map(
-            keyword_ends.__getitem__, range(index, stop)
-        )  # a slice would copy the rest for each record
+        # A slice would copy the rest of the list for each record.
+        ends = map(keyword_ends.__getitem__, range(index, stop))
         merged = merge_records(chunk, position, parser.number, ends, templates, merge)
         if merged is None:
             return None
