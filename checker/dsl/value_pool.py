@@ -54,12 +54,19 @@ class ValuePool:
 
     def intern(self, value: Any) -> Any:
         """Return the first-seen instance of ``value``; raise `InvalidValueError` if it is invalid."""
+        if value.__class__ in ATOMIC_TYPES:
+            return value
         number = self._numbers_by_id.get(id(value))
         try:
             return self._values[self._find_number(value) if number is None else number]
         except InvalidValueError:
             self._require_valid(value)  # this reason also names the fields that lead to the component
             raise
+
+    def adopt(self, value: Any) -> None:
+        """Accept an object that is outside the grammar, and that the caller has validated and interned."""
+        self._numbers_by_id[id(value)] = len(self._values)
+        self._values.append(value)
 
     def _require_valid(self, value: Any) -> None:
         if reason := explain_invalid_value(value, self._classes, self._numbers_by_id):

@@ -144,8 +144,6 @@ class StateSchema:
         self._has_unknown_order = False
         self._classes: dict[str, type] = {}
         self._pool = ValuePool(self._classes)
-        # id() of each value that a subclass stores in fields, and has interned itself.
-        self._interned_ids: set[int] = set()
         self._field_permutations: dict[tuple[tuple[Id, Id], ...], list[int]] = {}
         self._root = state
         if not is_record(state):
@@ -344,8 +342,6 @@ class StateSchema:
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
         """Return ``value`` interned; raise `ContractError` if field ``index`` may not hold it."""
-        if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
-            return value
         try:
             return self._pool.intern(value)
         except InvalidValueError as reason:
@@ -364,7 +360,7 @@ class StateSchema:
     def check_result(self, function: Callable[..., Any], result: Any) -> Any:
         """Return a projection's result interned; raise `ContractError` if it is not a valid value."""
         try:
-            return self._intern_value(result)
+            return self._pool.intern(result)
         except InvalidValueError as reason:
             raise ContractError(
                 f"the view function '{function.__qualname__}' returned {reason}",
@@ -387,12 +383,6 @@ class StateSchema:
                         remedy="use enum.Enum instead of IntEnum or StrEnum, or give the members different values",
                     )
         return function(value, *args)
-
-    def _intern_value(self, value: Any) -> Any:
-        """Return the first-seen instance of ``value``; raise `InvalidValueError` if it is invalid."""
-        if value.__class__ in ATOMIC_TYPES or id(value) in self._interned_ids:
-            return value
-        return self._pool.intern(value)
 
     def build_proxy(self, accessor: StateAccessor) -> Any:
         """Return an object that has the attributes of a state and is backed by ``accessor``."""

@@ -110,10 +110,10 @@ class TrieSchema(StateSchema):
         if sum(map(len, children)) <= MAX_LEAF_SIZE:
             return frozenset().union(*children)
         # The items are valid, since the arguments of operations are checked.
-        children = list(map(self._intern_value, children))
+        children = list(map(self._pool.intern, children))
         if (key := tuple(map(id, children))) not in self._tries:
             self._tries[key] = SetTrie(tuple(children))
-            self._interned_ids.add(id(self._tries[key]))
+            self._pool.adopt(self._tries[key])
         return self._tries[key]
 
 
