@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import EVIDENCE_FOLDER, FormatVersionError
+from zabcheck.formats.text import ENCODING
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -76,7 +77,7 @@ class OutputDirectory:
         with suppress(OSError, UnicodeDecodeError):
             if not self._path.exists() or not any(self._path.iterdir()):
                 return
-            marker = _MARKER_PATTERN.fullmatch((self._path / _MARKER_FILE).read_text(encoding="utf-8-sig"))
+            marker = _MARKER_PATTERN.fullmatch((self._path / _MARKER_FILE).read_text(encoding=ENCODING))
         if marker is None:
             raise FileExistsError("the path exists and is not an evidence directory written by zabcheck")
         try:

@@ -7,6 +7,7 @@ from codecs import BOM_UTF8
 
 from zabcheck.formats.errors import UnreadableError
 
+ENCODING = "utf-8-sig"
 # A byte order mark of UTF-16 or UTF-32, or ASCII characters with their padding.
 _WIDE_START_PATTERN = re.compile(rb"\xff\xfe|(?:\0\0)?\xfe\xff|\0{0,3}(?:[\t-~]\0(?:\0\0)?){7}")
 # A time of day with such padding.
@@ -23,7 +24,7 @@ class WideTextError(UnreadableError):
 
 
 def decode(content: bytes, errors: str = "replace") -> str:
-    return content.decode("utf-8-sig", errors)
+    return content.decode(ENCODING, errors)
 
 
 def strip_byte_order_mark(content: bytes) -> bytes:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck import __version__
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
+from zabcheck.formats.text import ENCODING
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -82,7 +83,7 @@ def _find_models(directory: Path) -> Iterator[tuple[str, str]]:
     for name in sorted(names):
         with suppress(OSError):
             if name.isprintable() and (directory / name).is_file():
-                text = (directory / name).read_text(encoding="utf-8-sig", errors="replace")
+                text = (directory / name).read_text(encoding=ENCODING, errors="replace")
                 if "zabcheck" in text and MODEL_PATTERN.search(text):
                     yield name, ""
                 else:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.overwrite import require_safe_outputs
 from zabcheck.cli.paths import INPUT_OPTIONS
+from zabcheck.formats.text import ENCODING
 from zabcheck.gate.command import DEFAULT_EVIDENCE_DIRECTORY, DEFAULT_GATE_FILE
 from zabcheck.gate.config import expand_pattern, read_gate_file
 from zabcheck.input_limits import GATE_FILE_SIZE
@@ -62,7 +63,7 @@ def _read_paths(file: Path) -> tuple[list[str], str]:
 def _guess_inputs(file: Path) -> list[str]:
     """Return the quoted strings of an invalid gate file, since the gate still removes its earlier evidence."""
     try:
-        with file.open(encoding="utf-8-sig", errors="replace") as stream:
+        with file.open(encoding=ENCODING, errors="replace") as stream:
             text = stream.read(GATE_FILE_SIZE.maximum)
     except OSError:
         return []
