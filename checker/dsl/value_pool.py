@@ -54,8 +54,6 @@ class ValuePool:
 
     def intern(self, value: Any) -> Any:
         """Return the first-seen instance of ``value``; raise `InvalidValueError` if it is invalid."""
-        if value.__class__ in ATOMIC_TYPES:
-            return value
         number = self._numbers_by_id.get(id(value))
         try:
             return self._values[self._find_number(value) if number is None else number]

@@ -342,6 +342,8 @@ class StateSchema:
 
     def check_value(self, index: int, value: Any, where: str = "") -> Any:
         """Return ``value`` interned; raise `ContractError` if field ``index`` may not hold it."""
+        if value.__class__ in ATOMIC_TYPES:
+            return value
         try:
             return self._pool.intern(value)
         except InvalidValueError as reason:
@@ -360,7 +362,7 @@ class StateSchema:
     def check_result(self, function: Callable[..., Any], result: Any) -> Any:
         """Return a projection's result interned; raise `ContractError` if it is not a valid value."""
         try:
-            return self._pool.intern(result)
+            return result if result.__class__ in ATOMIC_TYPES else self._pool.intern(result)
         except InvalidValueError as reason:
             raise ContractError(
                 f"the view function '{function.__qualname__}' returned {reason}",
