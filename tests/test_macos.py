@@ -72,10 +72,12 @@ def await_roles():
 
 @pytest.mark.skipif(not native_available(), reason="takes long without the core")
 def test_the_tutorial_checks_replays_and_gates():
-    """Of the correct protocol, this checks the guarantee that two servers exercise. That changes only the output."""
+    """To save time, this stops the suite early, and checks `failover` for the guarantee that two servers exercise."""
     ran = set()
     for command, shown in takewhile(lambda step: not step[0].startswith("zabcheck run"), walk_page(TUTORIAL)):
-        if command == "zabcheck check failover":
+        if command == "zabcheck check":
+            assert run_python("-m", *command.split(), "--max-states", "1000").returncode == 3
+        elif command == "zabcheck check failover":
             run_as_documented(f"{command} --servers 2 --property P1s", "")
         elif command == "zabcheck gate":
             file = Path("zabcheck.toml")

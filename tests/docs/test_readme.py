@@ -12,7 +12,8 @@ import pytest
 
 from zabcheck.checker import native_available
 from zabcheck.cli.main import main
-from zabcheck.model.zookeeper.catalog.bugs import find_bug
+from zabcheck.model.zookeeper.catalog.bugs import BUGS, Harm, find_bug
+from zabcheck.model.zookeeper.catalog.releases import list_known_bugs
 from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, version_key
 from zabcheck.model.zookeeper.presets import suite
 
@@ -41,6 +42,16 @@ def test_the_conformance_figure_is_that_of_the_accuracy_page() -> None:
 def test_the_finding_names_the_releases_of_the_catalog() -> None:
     releases = sorted(find_bug("trunc-of-committed").reproduced_on, key=version_key)
     assert f"unmodified servers from {releases[0]} to {releases[-1]}" in README
+
+
+def test_the_numbers_of_losses_are_those_of_the_catalog() -> None:
+    """tests/model/zookeeper/test_source_mutants.py requires that the suite finds each modeled loss."""
+    losses = [bug for bug in list_known_bugs(NEWEST_RELEASE) if bug.harm is Harm.WRITE_LOST]
+    modeled = [bug for bug in losses if bug in BUGS]
+    assert (
+        f"{len(losses)} bugs of {NEWEST_RELEASE} that lose a write, and the suite finds {len(modeled)} of"
+        in README
+    )
 
 
 def test_every_dependency_has_its_reason() -> None:
