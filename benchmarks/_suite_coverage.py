@@ -1,7 +1,7 @@
 """Measures which lines and branches of the protocol each scope of the standard suite executes.
 
-``mutation.py`` and ``tests/model/zookeeper/test_untaken_branches.py`` use it. As a script, it prints one line of JSON
-per scope. The searches are those of ``zabcheck check --workers 1 --no-cache``.
+``mutation.py`` and ``tests/model/zookeeper/test_untaken_branches.py`` use it. As a script, it takes a number of
+scopes, and prints one line of JSON for each. The searches are those of ``zabcheck check --workers 1 --no-cache``.
 """
 
 # ruff: noqa: PLC0415 - the package is imported after the measurement has started
@@ -52,9 +52,9 @@ def make_environment(package: Path) -> dict[str, str]:
     return os.environ | {"PYTHONPATH": str(package.parent)}
 
 
-def measure_suite(package: Path = PACKAGE) -> list[Measurement]:
-    """Measure the scopes in a new process. All must hold."""
-    output = subprocess.check_output([sys.executable, __file__], env=make_environment(package))
+def measure_suite(package: Path, count: int) -> list[Measurement]:
+    """Measure the first ``count`` scopes in a new process. All must hold."""
+    output = subprocess.check_output([sys.executable, __file__, str(count)], env=make_environment(package))
     return [json.loads(line) for line in output.splitlines()]
 
 
@@ -191,13 +191,13 @@ def start_tracer() -> coverage.Coverage:
 def main() -> None:
     """Measure each scope in a process of its own, so that none finds values that another has computed."""
     tracer = start_tracer()
-    from zabcheck.model.zookeeper.presets.suite import SCOPES
+    import zabcheck.model.zookeeper.presets.suite  # noqa: F401 - imported once, for all processes
 
     def measure(number: int) -> None:
         exclude_other_callers(tracer)
         _print_measurement(tracer, number)
 
-    for number in range(len(SCOPES)):
+    for number in range(int(sys.argv[1])):
         process = multiprocessing.get_context("fork").Process(target=measure, args=(number,))
         process.start()
         process.join()

@@ -8,6 +8,8 @@ it the writes one at a time, so that nearly every packet has a frame of its own.
 ports are captured. The writes are the same in every recording; their timing is not.
 
 tshark only lists the TCP conversations. It does not decode ZooKeeper's packets.
+
+`make bench` omits this script, which needs other tools.
 """
 
 from __future__ import annotations

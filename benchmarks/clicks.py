@@ -28,7 +28,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--walks", type=int, default=20, help="number of walks")
+    parser.add_argument("--walks", type=int, default=3, help="number of walks")
     parser.add_argument("--steps", type=int, default=60, help="maximum steps per walk")
     arguments = parser.parse_args()
     for name, model in models().items():

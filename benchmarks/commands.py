@@ -1,6 +1,8 @@
 """Times the commands of the README and the guides, each in an empty folder and with an empty cache.
 
-python benchmarks/commands.py [--runs 3]
+python benchmarks/commands.py [--runs 3] [COMMAND ...]
+
+By default it times all of them. `zabcheck check` takes minutes, so it runs only once unless you name it.
 """
 
 from __future__ import annotations
@@ -21,7 +23,6 @@ from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
 VERIFY, SUITE = "make verify", "zabcheck check"
 COMMANDS = (
     VERIFY,
-    SUITE,
     f"zabcheck check --release {NEWEST_RELEASE}",
     f"zabcheck check --release {NEWEST_RELEASE} --quorum zoo.cfg",
     "zabcheck check failover",
@@ -68,16 +69,19 @@ def measure(command: str) -> Cost:
 def main() -> None:
     """Print the medians of alternating runs, and the share of the suite's CPU time that `make verify` takes."""
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("commands", nargs="*", choices=(SUITE, *COMMANDS), metavar="COMMAND")
     parser.add_argument("--runs", type=int, default=3)
-    rounds = [{command: measure(command) for command in COMMANDS} for _ in range(parser.parse_args().runs)]
+    parsed = parser.parse_args()
+    runs: dict[str, list[Cost]] = {}
+    for command in parsed.commands * parsed.runs or (SUITE, *COMMANDS * parsed.runs):
+        runs.setdefault(command, []).append(measure(command))
+    medians = {command: Cost(*map(median, zip(*costs, strict=True))) for command, costs in runs.items()}
     print("| Command | Wall time | CPU time | Peak memory |\n|---|---:|---:|---:|")
-    for command in COMMANDS:
-        wall, cpu, memory = map(median, zip(*(each[command] for each in rounds), strict=True))
+    for command, (wall, cpu, memory) in medians.items():
         print(f"| `{command}` | {wall:.1f} s | {cpu:.1f} s | {memory:.0f} MiB |")
-    shares = [each[VERIFY].cpu_seconds / each[SUITE].cpu_seconds for each in rounds]
-    print(
-        f"`{VERIFY}` takes {median(shares):.0%} of the suite's CPU time ({min(shares):.0%} to {max(shares):.0%})"
-    )
+    if VERIFY in medians and SUITE in medians:
+        share = medians[VERIFY].cpu_seconds / medians[SUITE].cpu_seconds
+        print(f"`{VERIFY}` takes {share:.0%} of the suite's CPU time")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,8 @@
 python benchmarks/early_mutants.py [NAME...]   # by default, those of source_mutants.toml and scope_mutants.toml
 
 Each mutant runs alone, with one worker and no cache. Without names, the exit status is 1 if fewer than 40 are rejected.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations

@@ -1,16 +1,24 @@
-"""Finds the smallest bounds of `failover` that catch each mutant, in about ten minutes."""
+"""Finds the smallest bounds of `failover` that catch each mutant, in about ten minutes.
+
+python benchmarks/failover.py [MUTANT ...]   # by default, all
+
+`make bench` omits this script, which is about accuracy.
+"""
 
 from __future__ import annotations
 
+import argparse
+
 from _timing import time_check
 
-MUTANTS = (
-    ("CommittedSurvives", "vote-by-sid"),
-    ("CommittedSurvives", "acknowledged-before-logged"),
-    ("UncommittedDiscarded", "no-trunc"),
-    ("CommittedSurvives UncommittedDiscarded", "vote-order=zxid-sid"),
-    ("CommittedSurvives UncommittedDiscarded", "vote-order=zxid-sid checks-recency=no"),
-)
+# By the variants of a mutant: the guarantees that it may violate.
+MUTANTS = {
+    "vote-by-sid": "CommittedSurvives",
+    "acknowledged-before-logged": "CommittedSurvives",
+    "no-trunc": "UncommittedDiscarded",
+    "vote-order=zxid-sid": "CommittedSurvives UncommittedDiscarded",
+    "vote-order=zxid-sid checks-recency=no": "CommittedSurvives UncommittedDiscarded",
+}
 BOUNDS = (
     "--crashes 0 --transactions 1 --rounds 2",
     "--crashes 1 --transactions 0 --rounds 2",
@@ -26,11 +34,14 @@ BOUNDS = (
 """Tried in this order. The first three each lower one bound of the default, which is the fourth."""
 
 
-def print_mutants() -> None:
+def main() -> None:
     """Print, for each mutant, the first bounds in which it violates a guarantee."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("mutants", nargs="*", choices=MUTANTS)
+    mutants = parser.parse_args().mutants or MUTANTS
     print("| Guarantee | Mutant | Smallest bounds that catch it | Steps |\n|---|---|---|---:|")
-    for guarantees, variants in MUTANTS:
-        selection = [f"--property {name}" for name in guarantees.split()]
+    for variants in mutants:
+        selection = [f"--property {name}" for name in MUTANTS[variants].split()]
         selection += [f"--variant {name}" for name in variants.split()]
         mutant = " with ".join(f"`{name}`" for name in variants.split())
         for bounds in BOUNDS:
@@ -42,4 +53,4 @@ def print_mutants() -> None:
 
 
 if __name__ == "__main__":
-    print_mutants()
+    main()

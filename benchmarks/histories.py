@@ -9,6 +9,8 @@ The score in docs/accuracy.md is that of the 102 histories of etcd in Porcupine 
 in Knossos 9b2c79e.
 
 The inconclusive histories have no successful operation, and Knossos calls them valid.
+
+`make bench` omits this script, which needs the clones.
 """
 
 from __future__ import annotations

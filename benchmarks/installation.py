@@ -4,6 +4,8 @@
 
 Each run ends with a tiny search, so that bytecode counts wherever it is compiled. With --tests, the script
 instead times the first `make test` after the installation.
+
+`make bench` omits this script, which needs a package index.
 """
 
 from __future__ import annotations

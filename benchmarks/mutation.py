@@ -3,6 +3,7 @@
 python benchmarks/mutation.py                          # 100 mutants, with the seed of surviving_mutants.toml
 python benchmarks/mutation.py --results run.jsonl      # keeps each result; the same command continues the run
 python benchmarks/mutation.py --seed 7 --mutants 10    # the first 10 mutants of another seed
+python benchmarks/mutation.py --scopes 16              # with only the first 16 searches of the suite
 
 The exit code is 1 if a survivor has no reason in surviving_mutants.toml. Requires `coverage`, which the development
 environment has.
@@ -17,6 +18,8 @@ the sample.
 
 The searches take 334 of the 390 branches in `protocol/` and `state/storage.py`;
 tests/model/zookeeper/untaken_branches.toml has the others. These figures are of 0.7.0.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations
@@ -50,6 +53,8 @@ from _suite_coverage import (
     make_environment,
     measure_suite,
 )
+
+from zabcheck.model.zookeeper.presets.suite import SCOPES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -116,16 +121,20 @@ def append_record(path: Path, record: Mapping[str, Any]) -> None:
         file.write(json.dumps(record) + "\n")
 
 
-def load_results(path: Path, package: Path, seed: int) -> tuple[list[Measurement], dict[int, Any]]:
+def load_results(
+    path: Path, package: Path, seed: int, scope_count: int
+) -> tuple[list[Measurement], dict[int, Any]]:
     """Return the measured scopes, and the results so far by mutant number. A new file starts with the measurement."""
     sources = b"".join(file.read_bytes() for file in sorted((package / MODEL).rglob("*.py")))
-    run = {"seed": seed, "model": hashlib.sha256(sources).hexdigest()}
+    run = {"seed": seed, "scopes": scope_count, "model": hashlib.sha256(sources).hexdigest()}
     if not (path.exists() and path.stat().st_size):
         path.touch()  # fails before the measurement if the path is wrong
-        append_record(path, {"run": run, "scopes": measure_suite(package)})
+        append_record(path, {"run": run, "scopes": measure_suite(package, scope_count)})
     first, *results = map(json.loads, path.read_text(encoding="utf-8").splitlines())
     if first.get("run") != run:
-        sys.exit(f"{path} has results for another seed or another version of the model; name a new file")
+        sys.exit(
+            f"{path} has results for another seed, number of scopes or version of the model; name a new file"
+        )
     return first["scopes"], {result["number"]: result for result in results}
 
 
@@ -145,10 +154,12 @@ def format_unlisted(
                 yield f'[[survivor]]\n{fields}class = ""\nreason = ""\n'
 
 
-def score(package: Path, path: Path, seed: int, count: int, workers: int) -> list[dict[str, Any]]:
+def score(
+    package: Path, path: Path, seed: int, scope_count: int, count: int, workers: int
+) -> list[dict[str, Any]]:
     """Return the results of the seed's first ``count`` mutants, judging those that ``path`` does not have yet."""
     try:
-        scopes, results = load_results(path, package, seed)
+        scopes, results = load_results(path, package, seed, scope_count)
     except (OSError, ValueError) as error:
         sys.exit(f"cannot use {path} for results: {error}")
     branches = dict(list_branches(scopes, package))
@@ -177,13 +188,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--seed", type=int, default=listed["seed"])
     parser.add_argument("--mutants", type=int, default=100)
+    parser.add_argument(
+        "--scopes", type=int, default=len(SCOPES), choices=range(1, len(SCOPES) + 1), metavar="COUNT"
+    )
     parser.add_argument("--workers", type=int, default=os.cpu_count())
     parser.add_argument("--results", type=Path)
     parsed = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         package = shutil.copytree(PACKAGE, Path(folder, PACKAGE.name))  # later edits do not affect the run
         path = parsed.results or Path(folder, "results.jsonl")
-        results = score(package, path, parsed.seed, parsed.mutants, parsed.workers)
+        results = score(package, path, parsed.seed, parsed.scopes, parsed.mutants, parsed.workers)
     totals = Counter(result["outcome"] for result in results)
     for outcome in OUTCOMES:
         print(f"{totals[outcome]:4}  {outcome}")

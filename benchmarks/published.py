@@ -1,6 +1,6 @@
 """Compares the CPU time of zabcheck, TLC and Spin on published protocols, with one worker.
 
-    python benchmarks/published.py [--tlc tla2tools.jar --specs Examples/specifications]
+    python benchmarks/published.py [--tlc tla2tools.jar --specs Examples/specifications] [EXAMPLE ...]
 
 `--specs` is the folder of github.com/tlaplus/Examples. Spin takes part where `spin` and `gcc` are installed.
 """
@@ -85,13 +85,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
+    parser.add_argument("examples", nargs="*", choices=EXAMPLES)
     parser.add_argument("--tlc", help="the class path: tla2tools.jar, and the modules of the proof system")
     parser.add_argument("--specs", type=Path, help="the specifications of the TLA+ examples")
     parsed = parser.parse_args()
-    run_zabcheck("two-phase-commit", "--rms", str(MANAGERS))
-    if shutil.which("spin"):
-        run_spin()
-    for example in EXAMPLES:
+    examples = parsed.examples or EXAMPLES
+    if "two-phase-commit" in examples:
+        run_zabcheck("two-phase-commit", "--rms", str(MANAGERS))
+        if shutil.which("spin"):
+            run_spin()
+    for example in examples:
         run_zabcheck(example)
         if parsed.tlc and parsed.specs and example in SPECIFICATIONS:
             folder, module = SPECIFICATIONS[example]

@@ -2,8 +2,8 @@
 
 `baseline-suite-wall` compares the wall time of the standard suite on all CPUs, so the machine must be idle.
 
-python benchmarks/ratios.py                          # all pairs; about an hour
-python benchmarks/ratios.py --runs 1 liveness all    # the named pairs
+python benchmarks/ratios.py                          # each pair once
+python benchmarks/ratios.py --runs 3 liveness all    # the named pairs
 python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck baseline baseline-warm
 python benchmarks/ratios.py --baseline old/.venv/bin/zabcheck --runs 20 baseline-start-up
 """
@@ -23,7 +23,7 @@ from _timing import CURRENT_COMMAND, time_check
 MODELS = shlex.quote(str(Path(__file__).with_name("models")))
 NODES = f"{MODELS}/node_invariants.py --workers 1 --property"
 MESSAGES = f"{MODELS}/message_invariants.py --workers 1 --property"
-FIVE_SERVERS = "zab --servers 5 --timeouts 1 --epochs 2 --no-liveness --workers 1"
+FOUR_SERVERS = "zab --servers 4 --timeouts 1 --epochs 2 --no-liveness --workers 1"
 UNTRIGGERED = f"{MODELS}/untriggered.py"
 NO_TRUNC = "failover --bug no-trunc --property UncommittedDiscarded --workers 1"
 PAXOS = f"{shlex.quote(str(Path(__file__).with_name('user_models')))}/actor_paxos.py --clients 3 --workers 1"
@@ -33,7 +33,7 @@ ZAB = "zab --servers 3 --timeouts 2 --transactions 2 --epochs 2 --restarts 1 --g
 PAIRS = {
     "liveness": ("fle", "fle --no-liveness"),
     "untriggered": (UNTRIGGERED, f"{UNTRIGGERED} --no-liveness"),
-    "symmetry": (f"{FIVE_SERVERS} --symmetry", FIVE_SERVERS),
+    "symmetry": (f"{FOUR_SERVERS} --symmetry", FOUR_SERVERS),
     "all": (f"{NODES} all_nodes --nodes 9", f"{NODES} each_node --nodes 9"),
     "messages": (f"{MESSAGES} all_messages", f"{MESSAGES} one_field"),
     "messages-symmetry": (f"{MESSAGES} all_messages --symmetry", f"{MESSAGES} one_field --symmetry"),
@@ -96,7 +96,7 @@ def main() -> None:
     """Print, for each pair, the ratio in each run and the medians of both checks."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("pairs", nargs="*", metavar="PAIR", help=", ".join([*PAIRS, START_UP]))
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--baseline", metavar="COMMAND", help="another zabcheck, for the pairs 'baseline*'")
     parsed = parser.parse_args()
     available = [name for name in (*PAIRS, START_UP) if parsed.baseline or not name.startswith("baseline")]

@@ -1,11 +1,14 @@
 """Measures the validator's recall on faulty recordings, and its false alarms on legal ones.
 
-    make bench                                                 # one mutant of each class and recording
+    .venv/bin/python benchmarks/recall.py                      # one mutant of each class and recording
     .venv/bin/python benchmarks/recall.py --seeds 10           # ten
     .venv/bin/python benchmarks/recall.py --only log wire      # of some kinds of evidence
+    .venv/bin/python benchmarks/recall.py tree-changed         # of the named classes
 
 Each mutation class states why its output can, or cannot, come from a correct ensemble. The originals are the test
 recordings: real runs of ZooKeeper 3.8.0 under faults.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations
@@ -45,9 +48,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
+    names = [mutation.name for mutation in MUTATIONS]
+    parser.add_argument("classes", nargs="*", choices=names, metavar="CLASS")
     parser.add_argument("--seeds", type=int, default=1, help="mutants of each class and recording")
     parser.add_argument("--only", nargs="+", choices=KINDS, default=KINDS, help="kinds of evidence")
     arguments = parser.parse_args()
+    chosen = [
+        each
+        for each in MUTATIONS
+        if each.name in (arguments.classes or names) and each.kind in arguments.only
+    ]
     begun = time.monotonic()
     totals: dict[tuple[bool, str], Counter[str]] = {}
     with tempfile.TemporaryDirectory() as name:
@@ -55,8 +65,8 @@ def main() -> None:
         for legal in (False, True):
             print("\nlegal changes" if legal else "illegal changes")
             print(f"{'class':52} made reject undec accept  argument")
-            for mutation in MUTATIONS:
-                if mutation.legal == legal and mutation.kind in arguments.only:
+            for mutation in chosen:
+                if mutation.legal == legal:
                     verdicts = measure(mutation, recordings, arguments.seeds, Path(name) / "scratch")
                     totals.setdefault((legal, mutation.kind), Counter()).update(verdicts)
                     print_row(mutation, verdicts)

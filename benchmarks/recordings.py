@@ -1,7 +1,6 @@
 """Measures validation throughput and memory on recordings of different lengths.
 
-    make bench                                   # a million events, in two lengths
-    .venv/bin/python benchmarks/recordings.py    # the same
+    .venv/bin/python benchmarks/recordings.py [--events 100000 1000000]
 
 The events follow docs/event.schema.json: three servers in one epoch, where every transaction is proposed,
 logged, acknowledged, committed and applied everywhere, with all fields that the rules compare.
@@ -9,6 +8,7 @@ logged, acknowledged, committed and applied everywhere, with all fields that the
 
 from __future__ import annotations
 
+import argparse
 import json
 import subprocess
 import sys
@@ -59,8 +59,7 @@ def validate(transactions: int) -> None:
         begun = time.perf_counter()
         subprocess.run(
             [
-                "/usr/bin/env",
-                "python3",
+                sys.executable,
                 "-c",
                 PEAK_MEMORY_WRAPPER,
                 *command,
@@ -91,7 +90,9 @@ sys.exit(done.returncode)
 
 
 def main() -> None:
-    for length in (125_000, 1_000_000, 2_000_000):
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("--events", type=int, nargs="+", default=[100_000, 1_000_000])
+    for length in parser.parse_args().events:
         validate(length // PER_TRANSACTION + 1)
 
 

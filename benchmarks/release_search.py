@@ -4,6 +4,8 @@ python benchmarks/release_search.py [--seconds 120] [NUMBER...]   # by default, 
 
 A search that finds a cataloged bug is repeated with that bug fixed, and the bug stays fixed in the later searches.
 Each attempt has one worker and at most ``--seconds``. The exit code is 1 if no cataloged bug explains a violation.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Times `check restart` on three, five and seven generated servers, and the reading of their files, in turns.
 
     python benchmarks/restart.py
-    python benchmarks/restart.py --servers 3 --replayed 1900000
+    python benchmarks/restart.py --servers 3 --records 2000000 --replayed 1900000
 
 Server 1 is empty, and each other one is 1,000 transactions ahead of the one before. The history has ten epochs. Each
 server's snapshot is --replayed records behind its log, and the comparison of the trees replays those.
@@ -79,7 +79,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--servers", type=int, nargs="+", default=[3, 5, 7])
-    parser.add_argument("--records", type=int, default=2_000_000, help="records per server")
+    parser.add_argument("--records", type=int, default=500_000, help="records per server")
     parser.add_argument("--replayed", type=int, default=100_000, help="default: ZooKeeper's snapCount")
     parser.add_argument("--turns", type=int, default=3)
     arguments = parser.parse_args()

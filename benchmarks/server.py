@@ -1,7 +1,7 @@
 """Compares the reference server with Apache ZooKeeper: throughput, latency, recovery time and cost over a long run.
 
-    make bench                                                 # a server alone, and three
-    .venv/bin/python benchmarks/server.py --servers 3          # three only
+    .venv/bin/python benchmarks/server.py                      # three servers
+    .venv/bin/python benchmarks/server.py --servers 1 3        # also a server alone
     .venv/bin/python benchmarks/server.py --long 1000000       # the reference server, sampled every 100,000 writes
 
 Throughput depends on the machine's other load; CPU time per request does much less. All ensembles run at the same time
@@ -357,7 +357,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--servers", type=int, nargs="+", default=[1, 3])
+    parser.add_argument("--servers", type=int, nargs="+", default=[3])
     parser.add_argument("--clients", type=int, default=8)
     parser.add_argument(
         "--warm", type=float, default=60.0, help="seconds of load before anything is measured"

@@ -1,6 +1,5 @@
 """Measures the CPU time of `zabcheck validate --model` on step logs of growing length.
 
-    make bench
     .venv/bin/python benchmarks/step_log.py --steps 100000
 
 A lock service with fencing tokens is logged in four ways. Its states never repeat, so no step is a cache hit.
@@ -94,7 +93,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--steps", type=int, default=100_000, help="steps of the longest log")
+    parser.add_argument("--steps", type=int, default=40_000, help="steps of the longest log")
     longest = parser.parse_args().steps
     for steps in (longest // 4, longest // 2, longest):
         lines = list(generate_lines(steps))

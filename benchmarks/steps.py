@@ -1,6 +1,5 @@
 """Measures how many recorded model steps are validated per second, with all steps observed and with some hidden.
 
-    make bench
     .venv/bin/python benchmarks/steps.py --steps 300 --walks 20
 
 Random walks are recorded without state observations, then with the changes to the servers. The rates cover all walks,
@@ -46,7 +45,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--steps", type=int, default=60, help="steps per walk")
-    parser.add_argument("--walks", type=int, default=10, help="number of walks")
+    parser.add_argument("--walks", type=int, default=3, help="number of walks")
     parser.add_argument("--seconds", type=float, default=5, help="time limit per walk")
     given = parser.parse_args()
     for name, (declared, scope) in SCOPES.items():

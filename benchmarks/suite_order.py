@@ -1,6 +1,7 @@
 """Orders the searches of the standard suite by the bugs and mutants that each rejects per CPU second.
 
-python benchmarks/suite_order.py [--results FILE]   # takes hours; the same command continues the run
+python benchmarks/suite_order.py [--results FILE]     # takes hours; the same command continues the run
+python benchmarks/suite_order.py --scopes 3 FAULT...  # only the first three searches, and these faults
 
 The first search stays first, and those of generated disks and of refinement stay last. Each next one is that which
 rejects the most of the remaining faults, divided by its CPU time on the unchanged model. A fault that loses a write, or
@@ -8,6 +9,8 @@ brings back a discarded one, counts `HARM_WEIGHT` times. The searches that rejec
 first. The script ends with the faults that none rejects.
 
 To save time, a fault is tried only in the searches that turn on the same `FEATURES` as the bounds known to expose it.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations
@@ -135,9 +138,15 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("--results", type=Path, default=Path(".suite_order.jsonl"), metavar="FILE")
-    measurements, faults = Measurements(parser.parse_args().results), list(list_faults())
+    parser.add_argument("--scopes", type=int, default=len(SCOPES), metavar="COUNT")
+    known = {fault.name: fault for fault in list_faults()}
+    parser.add_argument("faults", nargs="*", choices=known, metavar="FAULT")
+    args = parser.parse_args()
+    measurements, faults = Measurements(args.results), [known[name] for name in args.faults or known]
     numbers = [
-        number for number, scope in enumerate(SCOPES) if not scope.refines and scope.base.name != DISKS
+        number
+        for number, scope in enumerate(SCOPES[: args.scopes])
+        if not scope.refines and scope.base.name != DISKS
     ]
     total = 0.0
     while numbers:

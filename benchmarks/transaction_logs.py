@@ -1,6 +1,5 @@
-"""Measures the time to read the transaction logs of three servers, with a million records each.
+"""Measures the time to read the transaction logs of three servers.
 
-    make bench
     .venv/bin/python benchmarks/transaction_logs.py --records 1000000
 
 All servers have the same records of one epoch, in ZooKeeper's format, both as plain files and in archives. Each row
@@ -115,7 +114,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--records", type=int, default=1_000_000, help="records per server")
+    parser.add_argument("--records", type=int, default=300_000, help="records per server")
     arguments = parser.parse_args()
     whole = arguments.records * len(SERVERS)
     with tempfile.TemporaryDirectory() as name:

@@ -5,6 +5,8 @@ network interfaces do. The tables are cached, unless the question has ``--no-cac
 mpi4py and two idle cores.
 
 python benchmarks/two_ranks.py --turns 5
+
+`make bench` omits this script, which needs other tools.
 """
 
 from __future__ import annotations

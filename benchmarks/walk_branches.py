@@ -3,6 +3,8 @@
 python benchmarks/walk_branches.py [--seed 0] [--walks 2000]
 
 The scopes take all branches except those in untaken_branches.toml, which a test checks. Requires `coverage`.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations

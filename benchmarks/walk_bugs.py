@@ -6,6 +6,8 @@ The walks continue past violations, which are attributed as in `zabcheck check`,
 includes this attribution. The exit code is 1 if a violation is unexplained.
 
 On the model of 3.9.5, ten CPU minutes of walks find 18 cataloged bugs, but miss `reconfig-stalls-promotion`.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations

@@ -11,6 +11,8 @@ A language model wrote the 40 mutants and showed the harm of each, without seein
 to tune the walks, and half were held out.
 
 The score in docs/accuracy.md is that of the 600 walks of `zabcheck check`.
+
+`make bench` omits this script, which is about accuracy.
 """
 
 from __future__ import annotations
@@ -121,12 +123,12 @@ def score_group(mutants: Mutants, group: list[str], seed: int, count: int) -> It
                     del unconfirmed[name]
 
 
-def measure_walk_seconds(seed: int) -> float:
-    """Return the mean CPU time of a walk."""
+def measure_walk_seconds(seed: int, count: int) -> float:
+    """Return the mean CPU time of the first ``count`` walks."""
     (_, walks), started = prepare_walks(seed), time.process_time()
-    for number in range(1, CALIBRATION_WALKS + 1):
+    for number in range(1, count + 1):
         walks.take_walk(number)
-    return (time.process_time() - started) / CALIBRATION_WALKS
+    return (time.process_time() - started) / count
 
 
 def main() -> None:
@@ -141,7 +143,8 @@ def main() -> None:
     args = parser.parse_args()
     stored = tomllib.loads(args.file.read_text(encoding="utf-8"))
     mutants = Mutants({name: stored[name]["edits"] for name in args.names or stored})
-    seconds, waiting, caught = measure_walk_seconds(args.seed), list(mutants.edits), {}
+    seconds = measure_walk_seconds(args.seed, min(args.walks, CALIBRATION_WALKS))
+    waiting, caught = list(mutants.edits), {}
     while waiting:
         group: list[str] = []
         for name in waiting:

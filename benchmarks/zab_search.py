@@ -1,6 +1,7 @@
 """Measures the engines' speed and memory on the model `zab`, or compares the CPU time with TLC's.
 
-    make bench                                             # all benchmarks
+    .venv/bin/python benchmarks/zab_search.py
+    .venv/bin/python benchmarks/zab_search.py --scope 2 1 1 1 0    # every engine in this one scope
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
 
 Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolute times. `--spec` is
@@ -113,6 +114,7 @@ def main() -> None:
     )
     parser.add_argument("--tlc", type=Path, metavar="JAR", help="path of tla2tools.jar")
     parser.add_argument("--spec", type=Path, metavar="FILE", help="path of Zab.tla")
+    parser.add_argument("--scope", type=int, nargs=len(OPTIONS), metavar=tuple(map(str.upper, OPTIONS)))
     parser.add_argument("--huge", action="store_true", help=f"also explore {HUGE}: 272 million states")
     arguments = parser.parse_args()
     if bool(arguments.tlc) != bool(arguments.spec):
@@ -120,11 +122,10 @@ def main() -> None:
     if arguments.tlc:
         compare_with_tlc(arguments.tlc, arguments.spec)
         return
+    small = tuple(arguments.scope or INTERPRETED)
     with tempfile.TemporaryDirectory() as cache:
-        interpreted = print_row(
-            "interpreted", INTERPRETED, run(INTERPRETED, "--engine", "interpreted", cache=cache)
-        )
-        for scope in LARGE:
+        interpreted = print_row("interpreted", small, run(small, "--engine", "interpreted", cache=cache))
+        for scope in [small] if arguments.scope else LARGE:
             print_row(
                 "native, 1 worker, cold cache",
                 scope,

@@ -1,18 +1,20 @@
 """Measures the time to find each known ZooKeeper bug, and to explore the fixed release exhaustively.
 
-    make bench                                        # the bugs, and the smaller exhaustive runs
-    .venv/bin/python benchmarks/zookeeper.py --large  # also the large ones: minutes, and gigabytes
+    .venv/bin/python benchmarks/zookeeper.py                # the bugs, and the smaller exhaustive runs
+    .venv/bin/python benchmarks/zookeeper.py --large        # also the large ones: minutes, and gigabytes
+    .venv/bin/python benchmarks/zookeeper.py ZOOKEEPER-335  # only the named bugs
 
 Each bug is enabled on top of the release ``fixed``. That release is then explored in the same scope without the bug,
-which shows that the bug causes the violation. The cache is cold.
+which shows that the bug causes the violation. The cache is cold. An exhaustive run that is `incomplete` has finished,
+but its bounds leave a guarantee vacuous.
 """
 
 from __future__ import annotations
 
 import argparse
-import json
-import subprocess
 import sys
+
+from _timing import time_check
 
 # Each bug with the property that catches it and its bounds. Those of the Remix paper come first.
 BUGS = (
@@ -39,11 +41,11 @@ CLEAN = (
     "--partitions 1",
     "--transactions 2",
     "--crashes 2 --partitions 1 --discovery coarse --no-liveness",
-    "--election fine --phases election --rounds 2",
+    "--election fine --phases election --rounds 2 --no-liveness",
     "--election fine --phases election --rounds 1 --crashes 0 --servers 5 --absent 2",
-    "--election fine --rounds 2 --crashes 0 --no-liveness",
 )
 LARGE = (
+    "--election fine --rounds 2 --crashes 0 --no-liveness",
     "--election fine --rounds 2 --crashes 1 --transactions 0 --no-liveness",
     "--crashes 2 --partitions 2 --discovery coarse --no-liveness",
     "--election fine --phases election --rounds 1 --crashes 0 --servers 5 --absent 1 --no-liveness",
@@ -51,12 +53,10 @@ LARGE = (
 
 
 def run(options: str) -> dict[str, object]:
-    """Run one check in a subprocess, and return its JSON result."""
-    command = [sys.executable, "-m", "zabcheck", "check", "zookeeper", *options.split()]
-    done = subprocess.run(
-        [*command, "--no-cache", "--quiet", "--json", "-"], capture_output=True, text=True, check=False
-    )
-    result: dict[str, object] = json.loads(done.stdout)
+    """Return the result of a check, which must find a violation exactly if it has a bug."""
+    result = time_check(f"zookeeper {options} --no-cache").result
+    if (result["verdict"] == "violated") != ("--bug" in options):
+        sys.exit(f"{options}: {result['verdict']}")
     return result
 
 
@@ -74,12 +74,20 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--large", action="store_true", help="also the runs of a hundred million states")
+    names = [name for name, _, _ in BUGS]
+    parser.add_argument("bugs", nargs="*", choices=names, metavar="BUG")
+    parser.add_argument(
+        "--large", action="store_true", help="also the runs of up to a hundred million states"
+    )
     arguments = parser.parse_args()
     for bug, prop, bounds in BUGS:
+        if bug not in (arguments.bugs or names):
+            continue
         options = f"--release fixed --property {prop} {bounds}"
         print_row(f"{bug} {prop} {bounds}", run(f"{options} --bug {bug}"))
         print_row(f"  the same without the bug {bounds}", run(options))
+    if arguments.bugs:
+        return
     for bounds in CLEAN + (LARGE if arguments.large else ()):
         print_row(f"fixed {bounds}", run(f"--release fixed {bounds}"))
 

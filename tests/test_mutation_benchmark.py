@@ -68,13 +68,13 @@ def test_outcome_of_a_mutant(mutation, monkeypatch, new, goals, states, outcome)
 
 def test_a_run_continues_only_with_its_own_seed(mutation, monkeypatch, tmp_path):
     path, scopes = tmp_path / "results.jsonl", [make_scope([1])]
-    monkeypatch.setattr(mutation, "measure_suite", lambda _: scopes)
-    assert mutation.load_results(path, mutation.PACKAGE, 1) == (scopes, {})
+    monkeypatch.setattr(mutation, "measure_suite", lambda *_: scopes)
+    assert mutation.load_results(path, mutation.PACKAGE, 1, 1) == (scopes, {})
     mutation.append_record(path, {"number": 3})
     monkeypatch.delattr(mutation, "measure_suite")
-    assert mutation.load_results(path, mutation.PACKAGE, 1) == (scopes, {3: {"number": 3}})
+    assert mutation.load_results(path, mutation.PACKAGE, 1, 1) == (scopes, {3: {"number": 3}})
     with pytest.raises(SystemExit, match="another seed"):
-        mutation.load_results(path, mutation.PACKAGE, 2)
+        mutation.load_results(path, mutation.PACKAGE, 2, 1)
     assert json.loads(path.read_text("utf-8").splitlines()[-1]) == {"number": 3}
 
 

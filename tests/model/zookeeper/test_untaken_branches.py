@@ -1,13 +1,8 @@
 """Each branch of ``protocol/`` and ``state/storage.py`` is taken by a search of the standard suite, or has a reason."""
 
 import json
-import os
 import runpy
-import signal
-import subprocess
-import sys
 import tomllib
-from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -17,18 +12,6 @@ from zabcheck.model.zookeeper.presets.suite import SCOPES
 
 LIST = Path(__file__).with_name("untaken_branches.toml")
 SCRIPT = Path(__file__).parents[3] / "benchmarks/_suite_coverage.py"
-
-
-def measure_first_scopes(count, environment):
-    """Return the script's first measurements, and stop it and the search that it has forked."""
-    command = [sys.executable, SCRIPT]
-    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, process_group=0) as process:
-        try:
-            scopes = [json.loads(line) for line in islice(process.stdout, count)]
-        finally:
-            os.killpg(process.pid, signal.SIGKILL)
-    assert len(scopes) == count
-    return scopes
 
 
 @pytest.mark.slow
@@ -42,7 +25,8 @@ def test_exactly_the_listed_branches_are_untaken(count):
     assert all(group["reason"] and group["branches"] for group in groups)
     assert len(listed) == len(set(listed))
     script = runpy.run_path(str(SCRIPT))
-    scopes = measure_first_scopes(count, script["make_environment"](script["PACKAGE"]))
+    scopes = script["measure_suite"](script["PACKAGE"], count)
+    assert len(scopes) == count
     is_taken = dict(script["list_branches"](scopes))
     assert any(is_taken.values())
     untaken = [name for name, taken in is_taken.items() if not taken] if count == len(SCOPES) else []
