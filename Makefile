@@ -165,8 +165,14 @@ MEMORY_TEST := tests/checker/exploration/test_liveness.py::test_liveness_is_unde
 sanitize-address sanitize-thread: sanitize-%: .sanitize/%
 	$(RUN) PYTHONPATH=.sanitize/$* $(DEV) -m pytest -m 'not long' --deselect $(MEMORY_TEST) -o pythonpath= --capture=sys tests/checker/native_engine/test_bfs.py tests/checker/native_engine/test_block_selection.py tests/checker/native_engine/test_row_classes.py tests/checker/native_engine/test_wide_choices.py tests/checker/native_engine/test_distributed_core.py tests/checker/native_engine/test_liveness_graph.py tests/checker/exploration/test_liveness.py tests/checker/exploration/test_fairness.py tests/fuzz/test_native_disks.py tests/traces/readers/test_native_disks.py $(MORE_TESTS) $(ARGS)
 
-bench: .venv/tools
-	for script in benchmarks/[!_]*.py; do $(DEV) $$script || exit 1; done
+# These are run by name. The first line scores accuracy, and the second needs other tools, root or a package index.
+NOT_IN_BENCH := early_mutants failover mutation recall release_search suite_order walk_branches walk_bugs walk_mutants \
+	capture histories installation two_ranks
+BENCHMARKS := $(filter-out $(NOT_IN_BENCH:%=benchmarks/%.py),$(sort $(wildcard benchmarks/[!_]*.py)))
+
+bench: .venv/tools  ## the benchmarks of speed, in about half an hour
+	@failed=; for script in $(BENCHMARKS); do echo "=== $$script"; $(DEV) $$script || failed="$$failed $$script"; done; \
+	[ -z "$$failed" ] || { echo "error: these benchmarks failed:$$failed" >&2; exit 1; }
 
 clean:
 	rm -rf .venv .venv-docs .venv-newest .sanitize .simulation .verify .site site build dist .cache .coverage .hypothesis .mypy_cache .pytest_cache .ruff_cache
