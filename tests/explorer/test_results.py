@@ -92,6 +92,25 @@ def test_an_edit_of_an_imported_module_needs_a_restart(place):
         endpoints.dispatch("about", {})
 
 
+@pytest.mark.parametrize("place", ["model = Model(", '    "Count."'])
+@pytest.mark.slow
+def test_an_edit_of_a_data_file_needs_a_restart(place):
+    indent = place.removesuffix(place.lstrip())
+    uses = (
+        f"{indent}Path('limit.txt').read_text(), Path('log.txt').write_text('x'), open('/dev/zero').close()\n"
+    )
+    file = f"reads_data_{len(indent)}.py"
+    Path(file).write_text("from pathlib import Path\n" + COUNTER.replace(place, uses + place))
+    Path("limit.txt").write_text("3")
+    endpoints, _ = load_endpoints([file])
+    assert endpoints.dispatch("place", {"root": 0, "path": ["tick()"]})["errors"] == []
+    Path("log.txt").unlink()  # only written
+    assert endpoints.dispatch("about", {})
+    Path("limit.txt").write_text("4")
+    with pytest.raises(Exception, match=r"limit\.txt has changed"):
+        endpoints.dispatch("about", {})
+
+
 @pytest.mark.slow
 def test_an_edit_of_a_module_that_is_loaded_by_path_needs_a_restart():
     Path("limits.py").write_text("LIMIT = 3\n")

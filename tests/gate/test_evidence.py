@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import json
+import re
+import shlex
 import shutil
+import subprocess
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
@@ -66,7 +70,25 @@ def test_each_failed_check_gets_replayable_evidence(capsys: pytest.CaptureFixtur
     assert str(folder) in (failure.text or "")
     assert main(["gate", "ci/zabcheck.toml"]) == 1
     assert "ci/zabcheck-evidence" in capsys.readouterr().out
-    assert main(["replay", str(folder / "run.json"), "--model", f"ci/{MODEL}"]) == 1
+
+
+@pytest.mark.parametrize(
+    "command", ["gate ci/zabcheck.toml", "check ci/reads.py --variant hasty --evidence out/a"]
+)
+def test_the_replay_command_works_in_the_evidence_folder(command: str) -> None:
+    Path("ci/reads.py").write_text(
+        Path("ci", MODEL).read_text("utf-8") + "\nopen('data.txt').close()\n", "utf-8"
+    )
+    Path("ci/zabcheck.toml").write_text(HASTY.format("reads.py", "holds"), encoding="utf-8")
+    Path("ci/data.txt" if command.startswith("gate") else "data.txt").touch()
+    assert main(command.split()) == 1
+    (readme,) = Path().rglob("README.txt")
+    (replay,) = re.findall(r"replay it with `(.*)`", readme.read_text(encoding="utf-8"))
+    script = f'zabcheck() {{ {shlex.quote(sys.executable)} -m zabcheck "$@"; }}; {replay}'
+    done = subprocess.run(
+        ["sh", "-c", script], cwd=readme.parent, capture_output=True, text=True, check=False
+    )
+    assert (done.returncode, done.stdout.partition(":")[0]) == (1, "violated"), done.stderr
 
 
 def test_text_that_looks_like_a_report_stays_text() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -221,9 +222,9 @@ class ReportWriter:
             self.save(self._html, html(page))
         if page and self._evidence and any(map(_needs_evidence, suites)):
             with continue_on_error():
-                write_folder(
-                    self._evidence, _build_evidence_files(document, suites, _link_to_gate(page), events)
-                )
+                folder = Path(self._evidence.name)
+                files = _build_evidence_files(document, suites, _link_to_gate(page), events, folder)
+                write_folder(self._evidence, files)
                 self.written_paths.append(self._evidence.name)
         for suffix, file in self._exports:
             if file and not (page and page.diagram):
@@ -288,16 +289,20 @@ def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Sui
 
 
 def _build_evidence_files(
-    document: object, suites: Sequence[Suite], page: ReportPage, events: Callable[[], Iterable[Base]]
+    document: object,
+    suites: Sequence[Suite],
+    page: ReportPage,
+    events: Callable[[], Iterable[Base]],
+    folder: Path,
 ) -> dict[str, bytes]:
     """Return the files of ``--evidence`` by name: the reports, plus the model trace or the recording's events."""
     from zabcheck.reports.artifacts import build_evidence_files
     from zabcheck.traces import jsonl
 
     if page.diagram and page.diagram.is_model_trace:
-        return build_evidence_files(suites, page, {"run.json": encode_with_versions(document)})
+        return build_evidence_files(suites, page, {"run.json": encode_with_versions(document)}, folder)
     recorded = jsonl.lines(events())
-    return build_evidence_files(suites, page, {"events.jsonl": recorded} if recorded else {})
+    return build_evidence_files(suites, page, {"events.jsonl": recorded} if recorded else {}, folder)
 
 
 def _find_export_suffix(name: str, formats: Mapping[str, str]) -> str:

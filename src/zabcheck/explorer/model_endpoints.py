@@ -77,7 +77,7 @@ class ModelEndpoints(Endpoints):
             seconds: the timeout of a search.
             target: the property that the page first offers to search for.
             bounded: the model with smaller bounds, in which a search runs first.
-            sources: the modules as they were when the model was loaded; by default, as they are now.
+            sources: the files as they were when the model was loaded; by default, as they are now.
         """
         super().__init__(
             about=self._describe_model,
@@ -99,7 +99,8 @@ class ModelEndpoints(Endpoints):
         """Answer only while the files are those of the loaded model. They may change during a search too."""
         self._sources.require_unchanged()
         try:
-            return handler(request)
+            with self._sources.record():
+                return handler(request)
         finally:
             self._sources.require_unchanged()
 

@@ -1,24 +1,35 @@
-"""Detects that the code of this process differs from the files that it was loaded from."""
+"""Detects that a model differs from the modules and data files that it was loaded from."""
 
 from __future__ import annotations
 
+import os
 import sys
+import traceback
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
 from types import ModuleType
+from typing import TYPE_CHECKING, Any
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.native_engine.persistence.cache import hash_file
 
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+_on_read: ContextVar[Callable[[Path], None] | None] = ContextVar("on_read", default=None)
+
 
 class StaleSourceError(CheckerError):
-    """A module has been edited since it was loaded, so an answer would be about an earlier model."""
+    """A file has been edited since it was loaded, so an answer would be about an earlier model."""
 
 
 class SourceWatch:
-    """Remembers the content of each loaded module outside the standard library.
+    """Remembers the content of each loaded module outside the standard library, and of the model's data files.
 
-    Any of them may be a part of the model, because an imported constant does not record its origin.
+    Any module may be a part of the model, because an imported constant does not record its origin.
     """
 
     def __init__(self) -> None:
@@ -26,15 +37,28 @@ class SourceWatch:
         self._digests: dict[Path, str | None] = {}
         self._add_new_modules()
 
+    @contextmanager
+    def record(self) -> Iterator[None]:
+        """Also watch the modules that the block imports, and the files that the model opens in it."""
+        _install_audit_hook()
+        try:
+            with _on_read.set(self._add_file):
+                yield
+        finally:
+            self._add_new_modules()
+
     def require_unchanged(self) -> None:
-        """Raise `StaleSourceError` if the file of a module has changed or is gone."""
-        self._add_new_modules()  # a transition may import one
-        for file, digest in self._digests.items():
+        """Raise `StaleSourceError` if a file has changed, appeared or disappeared."""
+        for file, digest in list(self._digests.items()):
             if _read_digest(file) != digest:
                 raise StaleSourceError(
                     f"{file} has changed since the explorer loaded it. Restart `zabcheck explore`. "
                     "To keep your trace, append the part of this URL that starts with # to the new URL."
                 )
+
+    def _add_file(self, file: Path) -> None:
+        if file not in self._digests:
+            self._digests[file] = _read_digest(file)
 
     def _add_new_modules(self) -> None:
         for name in sys.modules.keys() - self._names:
@@ -50,14 +74,41 @@ class SourceWatch:
         file = attributes.get("__file__")
         if not isinstance(file, str) or (path := Path(file).absolute()) in self._digests:
             return
-        self._digests[path] = _read_digest(path)
+        self._add_file(path)
         for value in list(attributes.values()):
             if type(value) is ModuleType and sys.modules.get(value.__name__) is not value:
                 self._add_module(value)
 
 
+@cache  # a hook cannot be removed
+def _install_audit_hook() -> None:
+    sys.addaudithook(_audit)
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event != "open" or (on_read := _on_read.get()) is None:
+        return
+    name, _, flags = arguments
+    if isinstance(name, int) or flags & os.O_ACCMODE != os.O_RDONLY or not _is_called_by_model():
+        return
+    file = Path(os.fsdecode(name)).absolute()
+    if file.suffix != ".pyc":  # bytecode comes and goes
+        on_read(file)
+
+
+def _is_called_by_model() -> bool:
+    """Return whether the nearest caller of the audit hook outside the standard library is not zabcheck."""
+    for frame, _ in traceback.walk_stack(sys._getframe(2)):  # noqa: SLF001 - documented
+        module = frame.f_globals.get("__name__", "")
+        if module.partition(".")[0] not in sys.stdlib_module_names:
+            return not is_shipped_module(module)
+    return False
+
+
 def _read_digest(file: Path) -> str | None:
     try:
+        if not file.is_file():  # reading a pipe or a device may never end
+            return None
         status = file.stat()
         return _hash_file(file, (status.st_ino, status.st_ctime_ns, status.st_size))
     except OSError:
