@@ -174,6 +174,14 @@ def test_an_edit_of_a_sibling_counts(layout, is_lazy):
             assert api.check(path).verdict == VERDICTS[rule]
 
 
+def test_an_edit_of_a_data_file_counts():
+    top = "from pathlib import Path\nlimit = int(Path('limit.txt').read_text())\nLIMIT = lambda: limit"
+    Path("reads.py").write_text(MODEL.format(top=top, inner=""))
+    for limit, verdict in (("2", "holds"), ("3", "violated")):
+        Path("limit.txt").write_text(limit)
+        assert api.check("reads.py").verdict == verdict
+
+
 def test_an_edit_counts_for_each_model_in_the_directory():
     first = write("indirect")["good"]
     first.with_name("second.py").write_text(first.read_text())
