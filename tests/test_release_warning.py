@@ -55,6 +55,12 @@ def test_a_gate_that_passes_random_walks_warns(model, tmp_path, monkeypatch, cap
     assert result["not_covered"][0].startswith(WARNING)
 
 
+def test_quiet_keeps_the_warning(capsys):
+    command = "check failover --release 3.9.6 --servers 2 --property CommittedSurvives --quiet"
+    assert main(command.split()) == 0
+    assert WARNING in " ".join(capsys.readouterr().err.split())
+
+
 def test_the_proposed_fixes_have_no_such_warning():
     result = zabcheck.check("fle", {"servers": 2})
     assert (result.subject, result.warnings) == ("ZooKeeper with the proposed fixes and --servers 2", ())

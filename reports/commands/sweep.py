@@ -12,7 +12,6 @@ from rich.text import Text
 from zabcheck.checker.dsl.scope import format_flag
 from zabcheck.reports import json
 from zabcheck.reports.ci_formats.suite import Case, Suite
-from zabcheck.reports.commands.check_summary import list_quiet_warnings
 from zabcheck.reports.commands.guarantees import describe_remedy
 from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -69,7 +68,7 @@ def summarize_sweep(model: str, rows: Sequence[SweepRow]) -> Summary:
         suffix += " (compositional checks)"
     first = next(row for row in rows if row.verdict == worst)
     results = [row.result for row in rows if row.result is not None]
-    warnings = tuple(dict.fromkeys(text for result in results for text in list_quiet_warnings(result)))
+    warnings = tuple(dict.fromkeys(text for result in results for text in result.warnings))
     limits = (
         Field(*caveat)
         for result in results
