@@ -140,7 +140,11 @@ class CommandParser(argparse.ArgumentParser):
         self._scope_group: argparse._ArgumentGroup | None = None
         self._model_name = self._model_description = ""
         self._help_hint = f"see `{self.prog} --help`"
-        add_option(self, "--quiet", "print only the verdict line (for a listing, only the names) and errors")
+        add_option(
+            self,
+            "--quiet",
+            "print only the verdict line (for a listing, only the names), warnings and errors",
+        )
 
     def reserve_scope_group(self) -> None:
         """Create the group for scope options now, which fixes its position in the help."""
