@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -10,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
-from zabcheck.traces.results.folders import Defect, name_folder
+from zabcheck.traces.results.folders import Defect, is_renamed_data_folder, name_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -18,7 +17,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.results.folders import Choice, InventoryRow, Paths
     from zabcheck.traces.results.plan import GivenUpFolder, RecoveryPlan
 
-_SIBLING = re.compile(r"version-2.+")
 MAX_SHOWN_PATHS = 3
 _DEFECTS = {
     Defect.NO_LOG: "has no transaction log, so it may lack the last writes, or parts of them",
@@ -94,7 +92,7 @@ def describe_settlement(folders: Sequence[GivenUpFolder]) -> str:
         # no folder that the server uses.
         if not each.is_copy:
             servers_by_name[each.path].append(each.server)
-        elif _SIBLING.fullmatch(name := name_folder(each.path)):
+        elif is_renamed_data_folder(name := name_folder(each.path)):
             servers_by_name[name].append(each.server)
         else:
             others.append(each.path)

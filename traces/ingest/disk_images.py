@@ -21,6 +21,7 @@ from zabcheck.traces.ingest.archive_paths import find_archive
 from zabcheck.traces.ingest.disk_layout import EPOCH, LOG, SNAPSHOT, DiskLayout
 from zabcheck.traces.ingest.owners import get_dirname, parse_server_number
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER, count_shared, measure_fit
+from zabcheck.traces.results.folders import is_renamed_data_folder
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Sequence
@@ -370,8 +371,7 @@ class DiskMatcher:
         is_moved = (is_above_data_folder or is_within_data_folder) and not is_nesting_configured
         if is_moved or self._is_archived_copy(folder):
             return True
-        is_renamed = folder.name.startswith(DATA_FOLDER) and folder.name != DATA_FOLDER
-        if is_renamed:
+        if is_renamed_data_folder(folder.name):
             # Elsewhere, a name such as version-2-zk1 may be the one under which the disk was copied.
             configured_names = {path.name for path in chain(*self._configured)}
             is_in_root = parent == self._myid or parent.name in configured_names

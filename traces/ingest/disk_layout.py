@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.disk.epoch_files import EPOCH_FILES
-from zabcheck.traces.ingest.settings import DATA_FOLDER
+from zabcheck.traces.results.folders import is_renamed_data_folder
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -110,8 +110,7 @@ class DiskLayout:
 
 
 def _is_set_aside(folder: str) -> bool:
-    name = PurePosixPath(folder).name
-    return name.startswith(DATA_FOLDER) and name != DATA_FOLDER
+    return is_renamed_data_folder(PurePosixPath(folder).name)
 
 
 def _may_be_halves(data: str, logs: str) -> bool:

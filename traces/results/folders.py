@@ -11,6 +11,11 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Hex
 
 
+def is_renamed_data_folder(name: str) -> bool:
+    """Return whether a name extends ``version-2``, as ``version-2.bak`` does."""
+    return name.startswith("version-2") and name != "version-2"
+
+
 def name_folder(path: str) -> str:
     """Return the name that tells the folder of a copy from its server's other folders."""
     folder = PurePosixPath(path)
