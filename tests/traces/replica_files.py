@@ -226,7 +226,7 @@ def encode_multi(operations: list[tuple[int, bytes]]) -> tuple[int, bytes]:
     return 14, vector(*(pack(">i", kind) + text(body) for kind, body in operations))
 
 
-def encode_snapshot(tree: Tree, digest: tuple[int, int] | None) -> bytes:
+def encode_snapshot(tree: Tree, digest: tuple[int, int] | None, sessions: Iterable[int] = ()) -> bytes:
     """Encode a snapshot with an optional (zxid, digest). The key of an ACL is its permissions."""
     keys = {node.permissions for node in tree.values()} - {LATE_ACL}
     acls = vector(*(pack(">q", key) + encode_acl(key) for key in keys))
@@ -237,7 +237,8 @@ def encode_snapshot(tree: Tree, digest: tuple[int, int] | None) -> bytes:
         + pack(">3i2q", n.version, n.cversion, n.aversion, n.owner, n.pzxid)
         for path, n in sorted(tree.items())
     )
-    content = sealed(b"ZKSN" + pack(">iq", 2, -1) + vector() + acls + b"".join(nodes) + text("/"))
+    timeouts = vector(*(pack(">qi", session, 4000) for session in sessions))
+    content = sealed(b"ZKSN" + pack(">iq", 2, -1) + timeouts + acls + b"".join(nodes) + text("/"))
     return content if digest is None else sealed(content + pack(">qiq", digest[0], 2, digest[1]))
 
 

@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from itertools import pairwise
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.disk.snapshot import SnapshotReader
 from zabcheck.formats.errors import UnreadableError
-from zabcheck.formats.zxids import get_epoch, make_zxid
+from zabcheck.formats.transactions import TXN_HEADER
+from zabcheck.formats.zxids import FIRST_ZXID, get_epoch, make_zxid
 from zabcheck.traces.disks.account import DiskReader
+from zabcheck.traces.disks.chain import Chain
 from zabcheck.traces.disks.own_tree import TreeInput, build_trees
 from zabcheck.traces.disks.replay_plan import History, Link, plan_replay, select_epoch_links
 from zabcheck.traces.disks.tree_diff import diff_trees
 from zabcheck.traces.disks.unlinked import has_other_history
 from zabcheck.traces.disks.wrong_replicas import list_refuted_links
 from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
+from zabcheck.traces.readers.disks.log_index import read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 if TYPE_CHECKING:
@@ -42,8 +47,38 @@ def find_replaced_tree(
         if newest := max(loadable, key=lambda disk: (disk.current_epoch, disk.last_zxid), default=None):
             for sid, layout in recording.layouts.items():
                 disks += (reader.read(sid, files, is_changed=True) for files in layout.join_copies().values())
-            return newest.server if _is_replaced(reader, newest, disks, starts) else None
+            if _has_foreign_session(disks) or _is_replaced(reader, newest, disks, starts):
+                return newest.server
     return None
+
+
+def _has_foreign_session(disks: list[Disk]) -> bool:
+    """Return whether the first snapshot of a history has a session that none of its transactions belongs to.
+
+    After a wipe of a quorum, TRUNC leaves the first transaction of the old history on the remaining server, which then
+    takes a snapshot. That transaction creates a session, so no tree differs. Only a snapshot with a digest counts,
+    because before 3.6, a server stores a session before it is committed.
+    """
+    snapshots = [(each, disk) for disk in disks for each in disk.directory.snapshots if each.event.valid]
+    with_data = [(each, disk) for each, disk in snapshots if each.event.zxid]
+    if not with_data:
+        return False
+    first, disk = min(with_data, key=lambda pair: pair[0].event.zxid)
+    chain, end = Chain.join(disks), first.event.digest_zxid or 0
+    records = chain.clip(
+        FIRST_ZXID, end + 1
+    )  # a transaction changes the sessions before it updates the digest
+    is_logged = chain.start == FIRST_ZXID <= end <= chain.end and all(
+        later.first == earlier.last + 1 for earlier, later in pairwise(records)
+    )
+    if not is_logged or first.event.zxid < make_zxid(1):
+        return False
+    reader = SnapshotReader(next(file for file in disk.files if file.basename == first.name))
+    next(iter(reader), None)  # the sessions precede the znodes
+    unexplained = set(reader.sessions)
+    for _, payload in read_segments(records if unexplained else ()):
+        unexplained.discard(TXN_HEADER.unpack_from(payload)[0])
+    return bool(unexplained)
 
 
 def _is_replaced(reader: DiskReader, newest: Disk, disks: list[Disk], starts: Mapping[int, int]) -> bool:

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from tests.traces.replica_files import Leader
+from tests.traces.replica_files import SESSIONS, Leader, compute_digest, encode_snapshot, write_file
 from tests.traces.scripted_logs import ONE, TWO, serve
 from zabcheck import validate
 from zabcheck.cli.main import main
@@ -93,6 +93,29 @@ def test_a_sound_tree_follows_from_fuzzy_snapshots_and_discarded_proposals(tmp_p
         leader.write_log(home, first if sid == 1 else first[:-1])
         leader.write_log(home, second if sid > 1 else second[start - 4 :])
     assert ProblemKind.TREE_REPLACED not in list_kinds(validate(tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("session", "has_digests", "logged", "is_lost"),
+    [
+        pytest.param(SESSIONS[1], True, slice(None), True, id="foreign"),
+        pytest.param(SESSIONS[0], True, slice(None), False, id="logged"),
+        pytest.param(SESSIONS[1], False, slice(None), False, id="before 3.6"),
+        pytest.param(SESSIONS[1], True, slice(1, None), False, id="purged"),
+    ],
+)
+def test_a_session_that_no_transaction_explains_is_from_a_lost_history(
+    tmp_path, session, has_digests, logged, is_lost
+):
+    leader = Leader(has_digests=has_digests)
+    zxids = [leader.commit(leader.create(f"/n{number}")) for number in range(4)]
+    for sid in SERVERS:
+        leader.write_snapshot(tmp_path / f"s{sid}", zxids[2])
+        leader.write_log(tmp_path / f"s{sid}", zxids[logged])
+    tree = leader.trees[zxids[1]]
+    digest = (zxids[1], compute_digest(tree)) if has_digests else None
+    write_file(tmp_path / "s2", f"snapshot.{zxids[1]:x}", encode_snapshot(tree, digest, [session]))
+    assert (ProblemKind.TREE_REPLACED in list_kinds(validate(tmp_path))) == is_lost
 
 
 def write_start_without_logs(tmp_path, logged, snapshots, size=3):
