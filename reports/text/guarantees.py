@@ -129,7 +129,7 @@ def describe_log_limit(outcome: Outcome) -> str:
         loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
         return f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there"
     if outcome.blind_spot and (sids := outcome.blind_spot.servers):
-        return f"all servers restarted, and the logs lack the earlier writes of {format_servers(sids)}"
+        return f"all servers restarted, and the logs may lack the time before that on {format_servers(sids)}"
     if outcome.blind_spot:
         return "the recording has no server log, and without one a lost write looks like a discarded proposal"
     return ""

@@ -80,7 +80,7 @@ class LeaderChange:
     verdicts: Mapping[str, ChangeVerdict]
     """by guarantee"""
     unlogged_stops: frozenset[int] = frozenset()
-    """the servers that restarted before the change, and whose logs lack their earlier writes"""
+    """the servers that restarted before the change, and whose log file begins with that start"""
 
 
 @dataclass(frozen=True)

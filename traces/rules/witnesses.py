@@ -78,7 +78,6 @@ class Service:
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
     has_new_file: bool = False  # whether a log file begins with such a restart
-    has_writes: bool = False  # whether the log shows that the server opened a transaction log
     has_standalone_writes: bool = False  # by a later process
     joined: Counter[int] = field(
         default_factory=Counter
@@ -145,7 +144,6 @@ class Witnesses(Rule):
 
     def _on_log_file_opened(self, event: LogFileOpened) -> None:
         last = self._get_last(event)
-        last.has_writes |= not last.has_restart
         last.has_standalone_writes |= self.context.histories.get(event.server).is_standalone
 
     def _on_phase_entered(self, event: PhaseEntered) -> None:
@@ -299,14 +297,12 @@ class Witnesses(Rule):
         return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
 
     def list_unlogged_stops(self, epoch: int) -> set[int]:
-        """Return the servers that restarted with data before an epoch, and whose logs lack the writes before that.
+        """Return the servers that restarted with data before an epoch, and whose log file begins with that start.
 
-        The file before the start is missing, or it ends so early that it may be a stale one.
+        An older file does not help, because the log of a later process may have been overwritten in between.
         """
         return {
-            sid
-            for sid, before, _ in self._passages[epoch]
-            if before.has_new_file and not (before.has_writes or before.empty_start)
+            sid for sid, before, _ in self._passages[epoch] if before.has_new_file and not before.empty_start
         }
 
     def has_elector_without_past(self, epoch: int) -> bool:

@@ -89,6 +89,12 @@ def keep_a_stale_file(log):
     log.write_text(keep_last_start(text))
 
 
+def keep_a_stale_file_with_writes(log):
+    text = log.read_text()
+    log.with_suffix(".log.1").write_text(text[: text.index("\n", text.index("Creating new log file")) + 1])
+    log.write_text(keep_last_start(text))
+
+
 def drop_the_first_lines(log):
     log.write_text("".join(keep_last_start(log.read_text()).splitlines(keepends=True)[20:]))
 
@@ -102,7 +108,14 @@ def keep_only_a_tool(log):
 
 
 @pytest.mark.parametrize(
-    "change", [keep_only_the_late_joiner, keep_a_stale_file, drop_the_first_lines, keep_only_a_tool]
+    "change",
+    [
+        keep_only_the_late_joiner,
+        keep_a_stale_file,
+        keep_a_stale_file_with_writes,
+        drop_the_first_lines,
+        keep_only_a_tool,
+    ],
 )
 def test_parts_of_logs_do_not_hide_a_restore(change, restored):
     for log in list(restored.glob("s?/zookeeper.log")):
@@ -207,6 +220,7 @@ def test_appended_logs_get_no_warning_at_an_undecided_change(tmp_path):
     outcome = restart_all().validate(tmp_path, DISKS)
     assert (outcome.status, outcome.overwritten_logs) == (Status.HEALTHY, None)
     assert outcome.open_guarantees
+    assert format_first_line(outcome, ["r"]).startswith("r: healthy since 2026-03-01 04:00:20, server 3 is")
 
 
 def test_log_that_is_appended_since_a_restart_gets_no_warning(tmp_path):
