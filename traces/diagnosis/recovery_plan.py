@@ -80,7 +80,7 @@ def needs_plan(
 
 
 def _list_other_log_dirs(recording: OpenRecording) -> tuple[Doubt, ...]:
-    """Return a doubt for each copy that has the name of its ``dataDir``, but not that of its ``dataLogDir``."""
+    """Return a doubt for each disk whose logs are in a folder without the name of its ``dataLogDir``."""
     return tuple(
         Doubt(DoubtKind.UNREAD_FOLDER, (sid,), layout.assumed)
         for sid, layout in recording.layouts.items()

@@ -236,7 +236,7 @@ class DiskMatcher:
             if not is_renamed_log_dir or self._list_wiped_folders():
                 doubtful.append(folder)
                 guessed.append(self._show(folder))
-            elif Sign.DATA_DIR_NAME in self.signs:
+            elif self._log_dirs:
                 assumed = self._show(folder)
         copies = [folder for folder in self._sources if folder not in disk]
         if self._may_complete_disk(copies, disk):

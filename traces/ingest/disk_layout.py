@@ -29,7 +29,7 @@ class DiskLayout:
     unread: str | None = None
     # A folder whose files stop the server (``FileTxnSnapLog.checkSnapDir``, ``checkLogDir``), or a note on them.
     misplaced: str | None = None
-    # A folder that is taken for the ``dataLogDir``, although only the ``dataDir`` has its own name and place.
+    # A folder that is taken for the ``dataLogDir``, although the zoo.cfg gives that another name.
     assumed: str | None = None
     # An archive that stands for a part of the disk. The server may have just that archive, which it does not read.
     archive: str | None = None

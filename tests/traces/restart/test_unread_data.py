@@ -183,6 +183,20 @@ def test_no_plan_counts_on_an_archive_that_the_server_may_have_too(packed, name,
     )
 
 
+def test_two_renamed_data_folders_are_not_healthy(tmp_path):
+    separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3))
+    for sid, log in serving().items():
+        home = tmp_path / f"s{sid}"
+        (home / "zookeeper.log").write_text("".join(log.lines))
+        (home / "data").rename(home / "first")
+        (home / "logs").rename(home / "second")
+    outcome = validate(tmp_path)
+    assert (outcome.status, {each.kind for each in outcome.plan.doubts}) == (
+        "inconclusive",
+        {"unread folder"},
+    )
+
+
 def test_logs_that_no_server_reads_are_not_healthy(tmp_path):
     separate_logs(write_ensemble(tmp_path, [Server(ALL, 1)] * 3))
     for sid, log in serving().items():
