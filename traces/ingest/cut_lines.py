@@ -7,6 +7,7 @@ fault, so the log is unusable. A line of a JSON log that exceeds `MAX_LINE_BYTES
 from __future__ import annotations
 
 import io
+import re
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -35,8 +36,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.files import ServerLog
 
-# A JSON log has an object within this many bytes, after any output of the start script.
-HEAD_BYTES = 1 << 16
+_LINE_WITH_OBJECT_PATTERN = re.compile(rb'\{[ \t]*"[^\n]*')
 # Checks the syntax of objects without building them.
 _OBJECT_DECODER = msgspec.json.Decoder(msgspec.defstruct("AnyObject", ()))
 
@@ -126,14 +126,17 @@ def ends_in_cut_event(source: Source) -> bool:
 
 
 def _is_json_log(log: ServerLog) -> bool:
-    """Return whether there is an object near the start of a log or, as after a change of its layout, near the end."""
-    sample = b""
+    """Return whether some line is an object. The layout of a log can change at any restart."""
     with suppress(UnreadableError), log.open() as stream:  # its reader reports the error
-        sample = stream.read(HEAD_BYTES)
-        if log.size and stream.seekable():
-            stream.seek(max(0, log.size - HEAD_BYTES))
-            sample += b"\n" + stream.read(HEAD_BYTES).partition(b"\n")[2]
-    return b"{" in sample and any(map(is_complete_json_line, sample.splitlines()))
+        for chunk in read_chunks(stream):
+            report_reading()
+            matches = (
+                _LINE_WITH_OBJECT_PATTERN.finditer(chunk) if b"{" in chunk else ()
+            )  # that test is faster
+            lines = (chunk[chunk.rfind(b"\n", 0, each.start()) + 1 : each.end()] for each in matches)
+            if any(map(is_complete_json_line, lines)):
+                return True
+    return False
 
 
 def _ends_in_cut_log_line(log: ServerLog) -> bool:

@@ -396,6 +396,14 @@ def test_other_output_and_encodings_are_not_invalid_json(form):
     assert (read_recording(save(content)), list_invalid_lines(content)) == (expected, [])
 
 
+def test_invalid_line_is_found_in_the_middle_of_a_text_log():
+    lines, warning = split_warning(JSON_LOGS["Docker"])
+    text = [b"2026-03-01 04:00:02,000 [myid:3] - INFO  [main:Other@1] - " + b"x" * 1000] * 100
+    start = [*LOG.encode().splitlines(), *text, *lines]
+    content = terminate([*start, warning[:-3], warning, *text])
+    assert list_invalid_lines(content) == [f"lines.jsonl, line {len(start) + 1}"]
+
+
 def test_labels_before_a_line_of_text_are_not_invalid_json():
     labelled = [b'{"job": "zk"} ' + line for line in LOG.encode().splitlines()]
     assert read_recording(save(terminate(labelled))) == read_recording(save(LOG.encode()))
