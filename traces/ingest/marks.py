@@ -7,6 +7,7 @@ UTF-16 within another file.
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from enum import Enum
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -16,12 +17,13 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams import snappy
 from zabcheck.formats.streams.preview import read_preview
 from zabcheck.traces.readers.jepsen_format import STORE_NAME_PATTERN
+from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
-# In bytes. Evidence may follow long build output. A compressed file costs more to search.
-SEARCHED_BYTES, SEARCHED_COMPRESSED_BYTES = 16 << 20, 1 << 20
+# A file is searched in windows of this many bytes, which overlap so that no mark is split.
+WINDOW_BYTES, OVERLAP_BYTES = 16 << 20, 1 << 16
 LOG_NAME_PATTERN = re.compile(r"\.(?:log|out)(?![a-z])", re.IGNORECASE)
 
 
@@ -109,7 +111,10 @@ MARKS = {
     Kind.SERVER_LOG: Marks(
         "copy it again as plain text", text=(rb"\[myid", rb":\d\d:\d\d.{0,200}\[myid[:=]")
     ),
-    Kind.PROBE: Marks("save the output of each probe alone, as plain text", text=(_SERVER_MODE,)),
+    Kind.PROBE: Marks(
+        "save the output of each probe alone, as plain text",
+        text=(rb"Mode:|server_state|This ZooKeeper", _SERVER_MODE),
+    ),
     Kind.CONFIGURATION: Marks(
         "save it as zoo.cfg in plain text, with lines such as server.1=HOST:2888:3888",
         text=(rb"server\.\d", rb"(?m)%bserver\.\d+[ \t=:]++\S+:\d+:\d+" % _LINE_START),
@@ -134,17 +139,28 @@ def find_kinds(source: Source) -> list[Kind]:
     """Return the kinds of evidence whose marks a file bears, the most specific first."""
     if QUOTING_NAME_PATTERN.search(source.basename):
         return []
-    preview = read_preview(source, SEARCHED_COMPRESSED_BYTES)
-    if not (preview.is_complete or preview.compression or source.size is None):
-        preview = read_preview(source, SEARCHED_BYTES)
-    return match_marks(preview.content, source.name)
+    preview = read_preview(source, WINDOW_BYTES)
+    kinds = match_marks(preview.content, source.name)
+    if preview.is_complete or preview.compression or _is_own_result(preview.content):
+        return kinds
+    with suppress(UnreadableError), source.open() as stream:  # evidence may follow long build output
+        window = stream.read(WINDOW_BYTES)
+        while part := stream.read(WINDOW_BYTES):
+            report_reading()
+            window = window[-OVERLAP_BYTES:] + part
+            kinds += match_marks(window, source.name)
+    return [kind for kind in MARKS if kind in kinds]
+
+
+def _is_own_result(content: bytes) -> bool:
+    return OWN_RESULT_PATTERN.match(content.replace(b"\0", b"")) is not None
 
 
 def match_marks(content: bytes, name: str = "") -> list[Kind]:
     """Return the kinds of evidence whose marks occur in the content or the name."""
-    text = content.replace(b"\0", b"")  # NUL pads the characters of UTF-16 and UTF-32
-    if OWN_RESULT_PATTERN.match(text):
+    if _is_own_result(content):
         return []
+    text = content.replace(b"\0", b"")  # NUL pads the characters of UTF-16 and UTF-32
     kinds = [
         kind
         for kind, marks in MARKS.items()

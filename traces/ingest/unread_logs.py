@@ -19,7 +19,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.preview import read_preview
 from zabcheck.formats.streams.source import source_from_bytes
 from zabcheck.formats.text import WideTextError, has_wide_log_lines
-from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, SEARCHED_COMPRESSED_BYTES, Kind
+from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, WINDOW_BYTES, Kind
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.lines import LayoutCache
@@ -92,7 +92,7 @@ class UnreadFiles:
         if source.basename.startswith("."):
             return None
         is_log = is_marked or LOG_NAME_PATTERN.search(source.basename)
-        if is_log and has_wide_log_lines(read_preview(source, SEARCHED_COMPRESSED_BYTES).content):
+        if is_log and has_wide_log_lines(read_preview(source, WINDOW_BYTES).content):
             return WideTextError(source.name, is_partly=True)
         preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
         if preview.compression and not (is_dispensable or preview.is_complete):

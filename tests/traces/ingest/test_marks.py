@@ -115,6 +115,17 @@ def test_unread_entries_rule_out_a_pass(form, entries, root):
     assert_no_pass(validate(root), name)
 
 
+@pytest.mark.parametrize(
+    ("name", "compress"), [("ci.txt", bytes), ("ci.gz", gzip.compress), ("ci.xz", lzma.compress)]
+)
+def test_marks_count_anywhere_in_a_file(name, compress, root, monkeypatch):
+    monkeypatch.setattr("zabcheck.traces.ingest.marks.WINDOW_BYTES", 1 << 16)
+    monkeypatch.setattr("zabcheck.formats.streams.archive_members.MAX_LISTED_BYTES", 1 << 16)
+    output = (b"x" * 999 + b"\n") * 1200
+    (root / name).write_bytes(compress(output + write_lines(HISTORY).encode() + output[:100_000]))
+    assert_no_pass(validate(root), name)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("form", ["header", "jq", "jq -s", "jq -cs"])
 def test_no_cut_within_an_entry_is_read(form, tmp_path):

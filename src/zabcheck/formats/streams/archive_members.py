@@ -33,16 +33,15 @@ def _is_tar(head: bytes) -> bool:
 def read_members(archive: Source) -> list[Source] | None:
     """Return all files in an archive, or ``None`` if it is too large, damaged or of an unknown format.
 
-    A compressed file that is no tar archive has one member, of which only the start may be decoded.
+    A compressed file that is no tar archive has one member.
     """
     preview = read_preview(archive, MAX_LISTED_BYTES)
-    has_other_start = len(preview.content) >= tarfile.BLOCKSIZE and not _is_tar(preview.content)
     try:
         if preview.compression == "zip" and archive.progress.total <= MAX_LISTED_BYTES:
             members = list(_iter_zip(archive))
         elif preview.is_complete and _is_tar(preview.content):
             members = list(_iter_tar(preview.content))
-        elif preview.compression and (preview.is_complete or has_other_start):
+        elif preview.compression and preview.is_complete:
             members = [(archive.basename.rpartition(".")[0] or archive.basename, preview.content)]
         else:
             return None
