@@ -15,7 +15,7 @@ first paragraphs to ``docs/reference/events.md``.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Literal, Self
 
 import msgspec
 
@@ -33,6 +33,9 @@ class Hex(int):
         return hex(self)
 
     __repr__ = __str__
+
+    def __deepcopy__(self, memo: object) -> Self:
+        return self
 
 
 RoleName = Literal["looking", "following", "leading", "observing"]
@@ -69,6 +72,9 @@ class Base(
     """Seconds since 1970 on the writer's clock, in the writer's time zone. Does not define an order."""
     at: str = ""
     """The source location: a file and a line, frame or byte offset."""
+
+    def __deepcopy__(self, memo: object) -> Self:
+        return self  # no rule changes an event, so the copies of a rule share it
 
 
 TreeFaultName = Literal["differs", "digest mismatch", "damaged", "cannot start", "faulty start", "replaced"]

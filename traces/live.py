@@ -1,6 +1,7 @@
 """Incremental validation of logs that are still being written (``validate --follow``).
 
 An interim outcome is computed by finishing a deep copy of the rules, so its cost grows with the number of elections.
+Explaining each past election costs even more, so `LiveValidator.assess` leaves that until an outcome is printed.
 """
 
 from __future__ import annotations
@@ -10,9 +11,10 @@ import time
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.traces.decide.recording import add_ingest_remarks, list_ingest_problems
@@ -34,7 +36,7 @@ from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
@@ -115,6 +117,13 @@ class _LiveLog:
             if self._tailer is not None:
                 self._tailer.close()
             self._tailer, self._path = LogTailer(last), Path(last.name)
+
+
+class Assessment(NamedTuple):
+    """The outcome at one moment without the disruptions that have ended, and a function that returns it with them."""
+
+    current: Outcome
+    explain_fully: Callable[[], Outcome]
 
 
 class LiveValidator:
@@ -205,9 +214,9 @@ class LiveValidator:
         found = recording.files
         if found.disks or found.histories or found.captures or found.event_files:
             recording = replace(recording, notes=(*recording.notes, ONLY_LOGS_FOLLOWED))
-        return add_ingest_remarks(recording, self.compute_outcome(is_final=True))
+        return add_ingest_remarks(recording, self.assess(is_final=True).explain_fully())
 
-    def compute_outcome(self, *, is_final: bool = False) -> Outcome:
+    def assess(self, *, is_final: bool = False) -> Assessment:
         """Return the outcome as if the logs ended now. Only a final one may need to read the logs again.
 
         The incident's followers are corrected from the leader's log: lost learners are removed, and connected
@@ -229,7 +238,10 @@ class LiveValidator:
         if self.recording.files.has_jepsen_history:
             outcome = add_history_check(outcome, build_skipped_check(UNCHECKED_HISTORY), 0)
         outcome = add_blind_spots(outcome, [copy.final_histories], copy.members.voters, copy.inventory)
-        return explain(outcome, self.recording, [View(copy, outcome)], may_read=is_final, is_live=True)
+        explain_outcome = partial(explain, outcome, self.recording, [View(copy, outcome)], is_live=True)
+        return Assessment(
+            explain_outcome(may_read=False, omits_past=True), partial(explain_outcome, may_read=is_final)
+        )
 
 
 def _check_lines_again(recording: OpenRecording, logs: Sequence[ServerLog]) -> OpenRecording:

@@ -114,7 +114,7 @@ def test_stopping_the_explanation_changes_no_decision(name, status, step):
 
 @pytest.mark.slow
 def test_preempting_the_explanation_changes_no_decision():
-    def never_return(*_):
+    def never_return(*_, **__):
         while True:
             time.sleep(0.01)
 

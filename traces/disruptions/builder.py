@@ -40,6 +40,8 @@ def add_disruptions(
     members: RecordedEnsemble,
     inventory: ServerInventory,
     disk_zxids: Mapping[int, int],
+    *,
+    omits_past: bool = False,
 ) -> Outcome:
     """Return the outcome with its incident's disruptions, each with the remedy for its cause, and the other errors."""
     if (incident := outcome.incident) is None:
@@ -78,8 +80,9 @@ def add_disruptions(
     finder = _DisruptionFinder(
         ensemble, advisor, [interval for interval in intervals if not interval.is_ongoing]
     )
+    past = () if omits_past else finder.list_past()
     disruptions = (
-        *sorted(finder.list_past(), key=lambda item: item.start or 0),
+        *sorted(past, key=lambda item: item.start or 0),
         *finder.list_ongoing(),
         *map(_build_duplicate_id, sorted(inventory.duplicate_ids)),
     )

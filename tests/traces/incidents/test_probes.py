@@ -233,7 +233,7 @@ def test_following_outlives_undated_probes(tmp_path):
     folder = write(tmp_path, serving(), dict.fromkeys((1, 2, 3), REFUSED))
     validator = LiveValidator(open_recording([str(folder)]))
     list(validator.poll_events())
-    assert validator.compute_outcome().status is Status.OUTAGE
+    assert validator.assess().current.status is Status.OUTAGE
     for sid, log in restart_all().items():
         with (folder / f"s{sid}/zookeeper.log").open("a") as file:
             file.writelines(log.lines[len(serving()[sid].lines) :])
