@@ -127,7 +127,7 @@ def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> Recove
 
     ensemble = problem.StoppedEnsemble(recording, search.WhatIf())
     search_once = search.cache_searches(search.search_problem)
-    restart = search_once(ensemble.build_problem(ensemble.repaired))
+    restart = search_once(ensemble.repaired_problem)
     # The first step of a plan checks which files a server reads, but a pass cannot.
     unread = _list_other_log_dirs(recording)
     if need is Need.IF_LOSSY and not restart.may_lose_commits:

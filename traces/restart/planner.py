@@ -97,14 +97,13 @@ class _Planner:
     def __init__(self, ensemble: StoppedEnsemble, search: Callable[[RestartProblem], RestartResult]) -> None:
         self._ensemble, self._search = ensemble, search
         self._writer, self._disks = StepWriter(ensemble), ensemble.repaired
-        self._problem = ensemble.build_problem(self._disks)
-        self._doubts = self._problem.result.limitations  # of the latest search
+        self._doubts = ensemble.repaired_problem.result.limitations  # of the latest search
         # If only a copy may be part of the disk, all data is known, and replacing the disk removes the doubt.
         layouts, hosts = ensemble.recording.layouts, find_hosts(ensemble.recording)
         self._unclear = {sid for sid, each in layouts.items() if each.unread in each.copies}
         self.kept: Disk | None = None
         self.plan = RecoveryPlan(
-            search(self._problem),
+            search(ensemble.repaired_problem),
             ensemble.recording.members.release,
             hosts=tuple(hosts.items()),
             has_pods=are_pods(hosts.values()),
