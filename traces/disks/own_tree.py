@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.readers.disks.log_index import LogSegment
+    from zabcheck.traces.readers.disks.node_blocks import KnownBlocks
 
 
 class TreeInput(NamedTuple):
@@ -34,12 +35,12 @@ def build_trees(*inputs: TreeInput, acl_table: AclTable | None = None) -> list[R
     """Return trees that can be compared with each other. Raise `UnreadableError` if an input is unreadable."""
     table = acl_table or AclTable()
     trees: list[RebuiltTree] = []
+    known: KnownBlocks = {}
     for source, segments in inputs:
         snapshot = LoadedSnapshot(ReplicaTree(table))
         if source:
             zxid = parse_zxid_from_name(source.basename, "snapshot") or 0
-            similar = trees[-1].tree.packed if trees else {}
-            snapshot = load_snapshot(zxid, source, snapshot.tree, similar, _report)
+            snapshot = load_snapshot(zxid, source, snapshot.tree, known, _report)
         trees.append(start_rebuild(0, snapshot))
         advance_tree(trees[-1], segments)
     return trees

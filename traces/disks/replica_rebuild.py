@@ -16,10 +16,11 @@ from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogSegment
+    from zabcheck.traces.readers.disks.node_blocks import KnownBlocks
     from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 # In transactions.
@@ -47,12 +48,12 @@ def load_snapshot(
     zxid: int,
     source: Source,
     tree: ReplicaTree,
-    similar: Mapping[str, bytes],
+    known: KnownBlocks,
     report: Callable[[int], None],
 ) -> LoadedSnapshot:
     """Load the snapshot named after ``zxid`` with `ReplicaTree.load`; raise `UnreadableError` if it is invalid."""
     reader = open_snapshot(source)
-    highest_zxid = tree.load(reader, similar, report)
+    highest_zxid = tree.load(reader, known, report)
     digest_zxid, digest, last_zxid, _ = reader.trailer
     start = find_snapshot_start(zxid, digest_zxid)
     if last_zxid is not None and get_counter(last_zxid):

@@ -66,6 +66,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.disks.log_index import LogRun
+    from zabcheck.traces.readers.disks.node_blocks import KnownBlocks
     from zabcheck.traces.results.replicas import DigestMismatch
 
 
@@ -205,8 +206,9 @@ class _Comparator:
         }
         if from_empty or any(disk.snapshots for disk in self._disks.values()):
             map_in_threads(self._index_logs, servers, report_progress, self._thread_count)
+        known: KnownBlocks = {}
         for server in servers:
-            self._load_newest_snapshot(server)
+            self._load_newest_snapshot(server, known)
         has_epochs = all(disk.current_epoch for disk in self._disks.values() if disk.logs)
         for server, disk in self._disks.items():
             snapshot = self._pending.pop(server, None)
@@ -252,14 +254,13 @@ class _Comparator:
         disk = self._disks[server]
         disk.runs = index_logs(disk.logs, _make_reporter(on_progress, f"indexing server {server}", "records"))
 
-    def _load_newest_snapshot(self, server: int) -> None:
+    def _load_newest_snapshot(self, server: int, known: KnownBlocks) -> None:
         """Add to `_pending` the newest valid snapshot that is not ahead of all logs in the server's present epoch."""
         disk = self._disks[server]
-        similar = max((snapshot.tree.packed for snapshot in self._pending.values()), key=len, default={})
         report = _make_reporter(report_progress, f"loading the snapshot of server {server}", "znodes")
         for zxid, source in reversed(disk.snapshots):
             try:
-                snapshot = load_snapshot(zxid, source, ReplicaTree(self._acl_table), similar, report)
+                snapshot = load_snapshot(zxid, source, ReplicaTree(self._acl_table), known, report)
             except UnreadableError:
                 continue
             if (

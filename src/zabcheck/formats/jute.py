@@ -145,7 +145,7 @@ class JuteReader:
         data, begin = self.data, self.position + 4
         if begin <= len(data):  # fast path: the whole value is already buffered
             end = begin + _INTEGER.unpack_from(data, begin - 4)[0]
-            if begin <= end <= min(len(data), begin + MAX_BUFFER_SIZE):
+            if begin <= end <= len(data) and end - begin <= MAX_BUFFER_SIZE:
                 self.position = end
                 return data[begin:end]
         length = self.read_int()

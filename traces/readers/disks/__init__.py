@@ -1,7 +1,7 @@
 """Readers of a server's data directory.
 
 `data_dir` yields its events, in which `record_runs` stand for many log records. `log_index` reads ranges of
-transactions back, to advance a `replica_tree`.
+transactions back, to advance a `replica_tree`, which loads a snapshot in `node_blocks`.
 
 The Python readers define the formats and every error. The optional C extension scans *ordinary* input, which is
 well-formed and could come from a server, and stops at anything else. Python then reads that record or znode. C works

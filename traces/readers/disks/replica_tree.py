@@ -6,7 +6,7 @@ maintains ZooKeeper's digest: the sum of a CRC-32 per znode (``DigestCalculator`
 
 from __future__ import annotations
 
-from contextlib import suppress
+from functools import cache, partial
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
@@ -18,7 +18,6 @@ from zabcheck.formats.data_tree import (
     BaseDataTree,
     Znode,
     get_ephemeral_owner,
-    is_session_id,
 )
 from zabcheck.formats.disk.snapshot import STAT, StatPersisted
 from zabcheck.formats.errors import UnreadableError
@@ -34,26 +33,22 @@ from zabcheck.formats.transactions import (
     SetDataTxn,
     decode_txn,
 )
+from zabcheck.traces.readers.disks.node_blocks import SYSTEM_PREFIX, read_blocks
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
     from zabcheck.formats.disk.snapshot import SnapshotReader
     from zabcheck.formats.jute import Acl
     from zabcheck.formats.transactions import DecodedTxn, TxnBody
+    from zabcheck.traces.readers.disks.node_blocks import KnownBlocks
 
 # The number of unpacked znodes at which all are packed again.
 MAX_UNPACKED_NODES = 50_000
-# Znodes below this path are not part of the digest.
-SYSTEM_PREFIX = "/zookeeper/"
 
 # Replaces a znode's data: the CRC-32 of the path and the data, and the length of the data.
 _DATA_SUMMARY = Struct(">II")
-# A packed znode is its encoded Stat, the data summary and the index in the `AclTable`.
-_PACKED = Struct(f">{STAT.size}sIII")
 _DIGESTED_STAT = Struct(">qqqqqiiiq")
-# The ACL key, mzxid, ephemeralOwner and pzxid of a znode in a snapshot.
-_NEEDED_FIELDS = Struct(">q8xQ28xqQ")
 
 
 class UnpackedNode(NamedTuple):
@@ -139,47 +134,26 @@ class ReplicaTree(BaseDataTree):
             and (self.ephemerals, self.nodes, self.packed) == (other.ephemerals, other.nodes, other.packed)
         )
 
-    def load(
-        self, snapshot: SnapshotReader, similar: Mapping[str, bytes], report: Callable[[int], None]
-    ) -> int:
+    def load(self, snapshot: SnapshotReader, known: KnownBlocks, report: Callable[[int], None]) -> int:
         """Replace the tree with a snapshot, and return the highest zxid in any Stat.
 
-        Entries that equal those of ``similar``, another tree's ``packed``, share their memory. ``report`` is called
-        periodically with the number of znodes read.
+        Trees that are loaded with the same ``known`` share work and memory. ``report`` is called periodically with the
+        number of znodes read.
         """
-        self.nodes, self._node_digests = {}, {}
-        packed, digest, highest_zxid = self.packed, 0, 0
-        acl_indexes: dict[int, int] = {}
-        checked_parent = None
-        snapshot.on_refill = lambda: report(len(packed))
-        # This loop runs once per znode, so it decodes only the fields that it needs.
-        for encoded_path, data, tail in snapshot.read_encoded():
-            path = encoded_path.decode("utf-8", "replace") or "/"
-            is_digested = not path.startswith(SYSTEM_PREFIX)
-            if not is_digested and path == CONFIG_NODE:
-                continue
-            if encoded_path and (parent := path.rpartition("/")[0]) != checked_parent:
-                if (parent or "/") not in packed:
-                    raise UnreadableError(snapshot.source.name, None, "a znode has no parent")
-                checked_parent = parent
-            acl_key, mzxid, owner, pzxid = _NEEDED_FIELDS.unpack(tail)
-            if acl_key not in acl_indexes:
-                acl_indexes[acl_key] = self._look_up_acl(snapshot, acl_key)
-            data = data or b""  # noqa: PLW2901 - null and empty data have the same digest
-            checksum = crc32(data, crc32(encoded_path))
-            entry = _PACKED.pack(tail[8:], checksum, len(data), acl_indexes[acl_key])
-            packed[path] = shared if (shared := similar.get(path)) == entry else entry
-            if mzxid > highest_zxid or pzxid > highest_zxid:
-                highest_zxid = max(mzxid, pzxid)
-            if is_digested:
-                digest += crc32(entry[:16] + entry[52:60] + entry[16:52], checksum)
-            if owner and is_session_id(owner):
-                self.ephemerals.setdefault(owner, {})[path] = None
-            if not path.isascii():
-                self.non_ascii_path_count += 1
-        if not packed:
+        self.nodes, self._node_digests, self.digest = {}, {}, 0
+        highest_zxid, get_acl_index = 0, cache(partial(self._look_up_acl, snapshot))
+        snapshot.on_refill = lambda: report(len(self.packed))
+        for block in snapshot.read_with(lambda reader: read_blocks(reader, known, get_acl_index)):
+            if not all(parent in self.packed for parent in block.parents):
+                raise UnreadableError(snapshot.source.name, None, "a znode has no parent")
+            self.packed.update(block.packed)
+            self.digest += block.digest
+            self.non_ascii_path_count += block.non_ascii_path_count
+            for session, path in block.ephemerals:
+                self.ephemerals.setdefault(session, {})[path] = None
+            highest_zxid = max(highest_zxid, block.highest_zxid)
+        if not self.packed:
             raise UnreadableError(snapshot.source.name, None, "the root znode is missing")
-        self.digest = digest
         return highest_zxid
 
     def _look_up_acl(self, snapshot: SnapshotReader, key: int) -> int:
@@ -210,7 +184,7 @@ class ReplicaTree(BaseDataTree):
 
     def _apply_operation(self, txn: DecodedTxn, opcode: int, body: TxnBody | None) -> None:
         zxid = wrap_int64(txn.zxid)
-        with suppress(KeeperError):
+        try:
             if isinstance(body, SetDataTxn):
                 self.set_data(body.path, _summarize_data(body.path, body.data), body.version, zxid, txn.time)
             elif isinstance(body, CreateTxn):
@@ -236,16 +210,19 @@ class ReplicaTree(BaseDataTree):
             elif isinstance(body, CloseSessionTxn):
                 self.has_repeated_change |= body.paths is None or any(path not in self for path in body.paths)
                 self.kill_session(txn.session, body.paths or (), zxid)
+        except KeeperError:
+            pass  # a fuzzy snapshot may have a later state
 
     def get(self, path: str) -> Znode:
         """Unpack the znode at ``path`` if necessary, and assume that the caller changes it."""
         path = path or "/"
-        if path not in self.nodes and (packed := self.packed.pop(path, None)) is not None:
-            stat, data_summary, acl_index = unpack_node(packed)
-            node = self.nodes[path] = Znode(data_summary, self._acl_table.acls[acl_index], stat)
-            self._node_digests[path] = _compute_digest(path, node)
         self._changed.add(path)
-        return super().get(path)
+        if path in self.nodes or (packed := self.packed.pop(path, None)) is None:
+            return super().get(path)
+        stat, data_summary, acl_index = unpack_node(packed)
+        node = self.nodes[path] = Znode(data_summary, self._acl_table.acls[acl_index], stat)
+        self._node_digests[path] = _compute_digest(path, node)
+        return node
 
     def _add_node(self, path: str, node: Znode) -> None:
         super()._add_node(path, node)
@@ -259,9 +236,11 @@ class ReplicaTree(BaseDataTree):
 
     def pack(self) -> None:
         """Move all znodes to ``packed``."""
+        acl, acl_index = None, b""
         for path, node in self.nodes.items():
-            acl_index = self._acl_table.intern(node.acl)
-            self.packed[path] = STAT.pack(*node.stat) + (node.data or b"") + acl_index.to_bytes(4)
+            if node.acl is not acl:  # most znodes have the same one, and hashing it is slow
+                acl, acl_index = node.acl, self._acl_table.intern(node.acl).to_bytes(4)
+            self.packed[path] = STAT.pack(*node.stat) + (node.data or b"") + acl_index
         self.nodes, self._node_digests = {}, {}
 
 

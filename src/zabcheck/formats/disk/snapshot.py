@@ -21,7 +21,7 @@ from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT, JuteReader
 from zabcheck.formats.streams import snappy
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Container, Iterator
 
     from zabcheck.formats.streams.source import Source
 
@@ -38,6 +38,7 @@ _SESSION = Struct(">qi")
 STAT = Struct(">qqqqiiiqq")
 # The ACL key and the Stat, which follow a node's data.
 _NODE_TAIL_SIZE = 8 + STAT.size
+_NODES_PER_READ = 256
 _LENGTH = Struct(">i")
 # Zxid, digest version, digest of the tree at that zxid.
 _DIGEST = Struct(">Qiq")
@@ -71,6 +72,10 @@ class SnapshotNode(NamedTuple):
     # Key into the snapshot's ACL cache.
     acl_key: int
     stat: StatPersisted
+
+
+# The encoded path, the data, and the encoded ACL key and Stat.
+type EncodedNode = tuple[bytes, bytes | None, bytes]
 
 
 def _reject_null(reader: JuteReader, subject: str) -> None:
@@ -109,39 +114,51 @@ def read_nodes(reader: JuteReader) -> Iterator[SnapshotNode]:
         )
 
 
+def read_adjacent_nodes(
+    reader: JuteReader, max_count: int, last_paths: Container[bytes] = ()
+) -> list[EncodedNode]:
+    """Read the next node and those that follow it in the buffer, up to one of ``last_paths``.
+
+    After the last node, consume the terminator and return an empty list.
+    """
+    if (path := _read_path(reader)) == b"/":
+        return []
+    data = reader.read_buffer()
+    start = reader.skip(_NODE_TAIL_SIZE)
+    buffer, position = reader.data, reader.position
+    nodes = [(path, data, buffer[start:position])]
+    unpack, limit = _LENGTH.unpack_from, len(buffer) - _NODE_TAIL_SIZE
+    for _ in range(max_count - 1):
+        # A path of one byte is the terminator.
+        if path in last_paths or position >= limit or (length := unpack(buffer, position)[0]) <= 1:
+            break
+        data_start = position + length + 8
+        if data_start > limit:
+            break
+        size = unpack(buffer, data_start - 4)[0]
+        tail_start = data_start if size == -1 else data_start + size
+        if not data_start <= tail_start <= limit:
+            break
+        path, position = buffer[position + 4 : data_start - 4], tail_start + _NODE_TAIL_SIZE
+        nodes.append(
+            (path, None if size == -1 else buffer[data_start:tail_start], buffer[tail_start:position])
+        )
+    reader.position = position
+    return nodes
+
+
 def read_encoded_nodes(
     reader: JuteReader, consume: Callable[[bytes, int], int] | None = None
-) -> Iterator[tuple[bytes, bytes | None, bytes]]:
-    """Like `read_nodes`, but faster: yield the encoded path, the data, and the encoded ACL key and Stat.
+) -> Iterator[EncodedNode]:
+    """Like `read_nodes`, but faster.
 
     After each node that is yielded, ``consume`` may take any number of the following ones, which are then not yielded.
     It gets the buffer and the position in it, and returns the new position.
     """
-    unpack = _LENGTH.unpack_from
-    while (path := _read_path(reader)) != b"/":
-        data = reader.read_buffer()
-        start = reader.skip(_NODE_TAIL_SIZE)
-        buffer, position = reader.data, reader.position
-        yield path, data, buffer[start:position]
-        if consume is not None:
-            reader.position = consume(buffer, position)
-            continue
-        limit = len(buffer) - _NODE_TAIL_SIZE
-        # Fast path: nodes that are wholly buffered. A path of one byte is the terminator.
-        while position < limit and (length := unpack(buffer, position)[0]) > 1:
-            data_start = position + length + 8
-            if data_start > limit:
-                break
-            size = unpack(buffer, data_start - 4)[0]
-            tail_start = data_start if size == -1 else data_start + size
-            if not data_start <= tail_start <= limit:
-                break
-            yield (
-                buffer[position + 4 : data_start - 4],
-                None if size == -1 else buffer[data_start:tail_start],
-                buffer[tail_start : (position := tail_start + _NODE_TAIL_SIZE)],
-            )
-        reader.position = position
+    while nodes := read_adjacent_nodes(reader, 1 if consume else _NODES_PER_READ):
+        yield from nodes
+        if consume:
+            reader.position = consume(reader.data, reader.position)
 
 
 def encode_sessions(timeouts: dict[int, int]) -> bytes:
@@ -261,13 +278,11 @@ class SnapshotReader:
         self.on_refill: Callable[[], None] | None = None
 
     def __iter__(self) -> Iterator[SnapshotNode]:
-        return self._read(read_nodes)
+        return self.read_with(read_nodes)
 
-    def read_encoded(
-        self, consume: Callable[[bytes, int], int] | None = None
-    ) -> Iterator[tuple[bytes, bytes | None, bytes]]:
+    def read_encoded(self, consume: Callable[[bytes, int], int] | None = None) -> Iterator[EncodedNode]:
         """Yield the nodes as `read_encoded_nodes` does."""
-        return self._read(lambda reader: read_encoded_nodes(reader, consume))
+        return self.read_with(lambda reader: read_encoded_nodes(reader, consume))
 
     @contextmanager
     def open_body(self) -> Iterator[JuteReader]:
@@ -281,7 +296,8 @@ class SnapshotReader:
             yield reader
             self.trailer = read_trailer(reader, is_compressed=is_compressed)
 
-    def _read[T](self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
+    def read_with[T](self, read_body: Callable[[JuteReader], Iterator[T]]) -> Iterator[T]:
+        """Yield what ``read_body`` makes of the nodes. It must consume their terminator."""
         with self.open_body() as reader:
             self.sessions.update(read_sessions(reader))
             self.acls.update(read_acl_cache(reader))
