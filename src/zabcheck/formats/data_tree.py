@@ -199,8 +199,8 @@ class BaseDataTree:
 
 def _set_cversion_pzxid(parent: Znode, cversion: int, zxid: int) -> None:
     """Record a child's creation in ``parent``, unless it reflects a later one (``DataTree.setCversionPzxid``)."""
-    stat = parent.stat
+    czxid, mzxid, ctime, mtime, version, old_cversion, aversion, owner, _ = parent.stat
     if cversion == -1:
-        cversion = wrap_int32(stat.cversion + 1)
-    if cversion > stat.cversion:
-        parent.stat = stat._replace(cversion=cversion, pzxid=zxid)
+        cversion = wrap_int32(old_cversion + 1)
+    if cversion > old_cversion:
+        parent.stat = StatPersisted(czxid, mzxid, ctime, mtime, version, cversion, aversion, owner, zxid)

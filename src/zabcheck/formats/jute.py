@@ -8,6 +8,7 @@ that are actually present.
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 from struct import Struct
 from typing import TYPE_CHECKING, Any
 from zlib import adler32
@@ -158,14 +159,25 @@ class JuteReader:
 
     def read_string(self) -> str:
         """Read a UTF-8 string. Null reads as empty, and invalid bytes are replaced as in Java."""
-        return (self.read_buffer() or b"").decode("utf-8", "replace")
+        return _decode_string(self.read_buffer())
 
     def read_acl(self) -> tuple[Acl, ...]:
         """Read a vector of ACL entries."""
-        return tuple(
-            Acl(self.read_int(), self.read_string(), self.read_string())
-            for _ in range(self.read_vector_length())
-        )
+        count = self.read_vector_length()
+        return _decode_acl(*[(self.read_int(), self.read_buffer(), self.read_buffer()) for _ in range(count)])
+
+
+@lru_cache(maxsize=16)
+def _decode_acl(*entries: tuple[int, bytes | None, bytes | None]) -> tuple[Acl, ...]:
+    """Cached, because most creates have one of a few ACLs."""
+    return tuple(
+        Acl(permissions, _decode_string(scheme), _decode_string(identity))
+        for permissions, scheme, identity in entries
+    )
+
+
+def _decode_string(encoded: bytes | None) -> str:
+    return (encoded or b"").decode("utf-8", "replace")
 
 
 encode_int = _INTEGER.pack

@@ -189,11 +189,11 @@ class ReplicaTree(BaseDataTree):
                 self.set_data(body.path, _summarize_data(body.path, body.data), body.version, zxid, txn.time)
             elif isinstance(body, CreateTxn):
                 path = body.path
-                if path in self and self.get(path).stat.czxid < zxid:
-                    # The leader lacked this znode, and a server keeps its own.
-                    self.replay_child_creation(path, body.parent_cversion, zxid)
-                    return
                 if path in self:
+                    if self.get(path).stat.czxid < zxid:
+                        # The leader lacked this znode, and a server keeps its own.
+                        self.replay_child_creation(path, body.parent_cversion, zxid)
+                        return
                     # The copy in a fuzzy snapshot may be a later znode with this path. Replay repeats all changes
                     # since the creation, so starting afresh always converges; ``DataTree`` may not.
                     self._remove_node(path)
