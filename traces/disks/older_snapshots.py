@@ -65,9 +65,8 @@ def _has_foreign_session(disks: list[Disk]) -> bool:
         return False
     first, disk = min(with_data, key=lambda pair: pair[0].event.zxid)
     chain, end = Chain.join(disks), first.event.digest_zxid or 0
-    records = chain.clip(
-        FIRST_ZXID, end + 1
-    )  # a transaction changes the sessions before it updates the digest
+    # A transaction changes the sessions before it updates the digest.
+    records = chain.clip(FIRST_ZXID, end + 1)
     is_logged = chain.start == FIRST_ZXID <= end <= chain.end and all(
         later.first == earlier.last + 1 for earlier, later in pairwise(records)
     )
