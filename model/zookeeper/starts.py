@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 # Client writes, and timeouts that a prompt start-up does not reach.
 NOT_AT_STARTUP = frozenset({"leader_process_request", "leader_lose_quorum", "learner_find_no_leader"})
+# The prefixes of the steps that deliver a packet.
+DELIVERIES = ("leader_process_", "learner_process_")
 # Ends a start-up in which a mutant resends votes forever; a correct one needs fewer than 20.
 MAX_SWEEPS = 50
 
@@ -138,11 +140,24 @@ def _run_startup(state: State, leader: int) -> list[Instance]:
     if scope.is_quorum(frozenset(supporters).intersection(scope.voters)):
         for group in ([step for step in instances if _list_servers(step) <= supporters], instances):
             for _ in range(MAX_SWEEPS):
-                taken = [step for step in group if try_step(step.function, state, *step.arguments)]
+                taken = [step for step in group if _try_startup_step(state, step)]
                 steps += taken
                 if not taken:
                     break
     return steps
+
+
+def _try_startup_step(state: State, step: Instance) -> bool:
+    """Take a step if it is enabled. `try_step` undoes nothing, so keep a packet whose handler is not enabled yet."""
+    if not step.name.startswith(DELIVERIES):
+        return try_step(step.function, state, *step.arguments)
+    receiver, sender = step.arguments
+    link = state.links[receiver][sender]
+    packets = link.value
+    is_enabled = try_step(step.function, state, receiver, sender)
+    if not is_enabled:
+        link.value = packets
+    return is_enabled
 
 
 def _list_servers(step: Instance) -> set[int]:

@@ -9,6 +9,7 @@ from zabcheck.checker import Options, UsageError, check
 from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.model.zookeeper import Scope, model
+from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.model.zookeeper.catalog.versions import LATEST_PATCH
 from zabcheck.model.zookeeper.properties.liveness import is_recovered
 from zabcheck.model.zookeeper.starts import list_starts
@@ -60,6 +61,12 @@ def test_the_lowest_id_serves_as_after_a_divergent_start():
     divergent, idle = collect_idle_states(replace(QUIET, election="fine", start="divergent"), walks=8)
     serving = make_evaluator(replace(QUIET, election="fine", start="serving")).initial[0]
     assert project(divergent, serving) in {project(divergent, state) for state in idle}
+
+
+def test_a_packet_that_arrives_before_its_handler_is_enabled_is_not_lost():
+    """With a step after the ACK of NEWLEADER, UPTODATE must wait for that step."""
+    scope = Scope(start="serving", changed=(("newleader", (Sync.ACK_NEWLEADER, Sync.EPOCH)),))
+    assert [is_recovered(start.build_state(scope)) for start in list_starts(scope)] == [True] * 3
 
 
 def test_an_empty_ensemble_reaches_all_divergent_disks():
