@@ -25,6 +25,10 @@ def check_packet(me: Server, receiver: Server, packet: Packet) -> None:
     match packet:
         case Ack(zxid) if zxid.counter == 0:
             _check_history(me)
+            durable_reply.check(
+                me.current_epoch >= me.joined_epoch,
+                lambda: f"server {me.sid} acknowledges NEWLEADER before its new currentEpoch is on disk",
+            )
         case Ack(zxid) if switches.logs_before_ack:
             durable_reply.check(
                 me.disk.has(zxid), lambda: f"server {me.sid} acknowledges {zxid} before it is on disk"

@@ -62,6 +62,7 @@ def check_mutant(folder, edits, *arguments):
     "follower-acks-before-log",
     "leader-acks-before-log",
     "ackepoch-before-epoch-file",
+    "newleader-acked-before-epoch-file",
     "txn-log-starts-late",
     "txn-log-gap-by-length",
     "snapshot-guard-compares-epochs",
