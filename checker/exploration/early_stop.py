@@ -148,15 +148,20 @@ def build_partial_result(
 
     The native engine repeats the search to rebuild a path, which can take as long as the search did.
     """
-    properties, witness = problem.model.properties, problem.options.witness
-    dropped = [
-        name
-        for name in stats.hits
-        if name not in rebuilt and (name == witness or properties[name].kind is not PropertyKind.GOAL)
-    ]
+    dropped = [name for name in list_traced_hits(problem, stats) if name not in rebuilt]
     hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
     stopped = replace(stats, hits=hits, undecided_run=None, stop_reason=stats.stop_reason or reason)
-    result = build_result(problem, stopped)
+    return warn_of_dropped_traces(build_result(problem, stopped), dropped)
+
+
+def list_traced_hits(problem: Problem, stats: SearchStats) -> list[str]:
+    """Return the violated properties, and the goal of the witness if the search has reached it."""
+    properties, witness = problem.model.properties, problem.options.witness
+    return [name for name in stats.hits if name == witness or properties[name].kind is not PropertyKind.GOAL]
+
+
+def warn_of_dropped_traces(result: CheckResult, dropped: list[str]) -> CheckResult:
+    """Return ``result`` with a first warning that names the properties whose traces it lacks."""
     if not dropped:
         return result
     text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"

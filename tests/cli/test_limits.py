@@ -160,6 +160,15 @@ def test_names_a_violation_whose_trace_was_not_rebuilt(model_file, monkeypatch):
 
 
 @pytest.mark.slow
+def test_names_a_violation_even_if_the_partial_result_overruns_too(model_file, monkeypatch):
+    monkeypatch.setattr("zabcheck.checker.run.build_result", interrupt_and_hang)
+    monkeypatch.setattr("zabcheck.checker.run.build_partial_result", lambda *arguments: arguments[-1])
+    result = api.check(model_file(COUNTER + SMALL))
+    assert result.verdict == "incomplete"
+    assert "small" in result.remarks[0]
+
+
+@pytest.mark.slow
 def test_violation_survives_a_limit_while_the_reports_are_built(zabcheck, model_file, monkeypatch, tmp_path):
     monkeypatch.setattr("zabcheck.reports.html.build_check_page", interrupt_and_hang)
     report = tmp_path / "report.json"
