@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeGuard
 
 from zabcheck.checker.dsl.report_data import Standing
 from zabcheck.formats.zxids import get_epoch
+from zabcheck.model.properties import GUARANTEE_LABELS
 from zabcheck.traces.diagnosis.happens_before import UTC_CLOCKS, get_clock_name
 from zabcheck.traces.diagnosis.lifecycle import (
     EVENT_HANDLERS,
@@ -101,7 +102,7 @@ def add_finding_events(outcome: Outcome) -> Outcome:
 
 def _explain_faulty_step(step: LifecycleStep, finding: Finding) -> str:
     if step.action is LifecycleAction.VIOLATE:  # the step is the finding's own sentence
-        return f"this violates {finding.property}"
+        return f"this violates {GUARANTEE_LABELS[finding.property]}"
     return f"{'probably this step; ' * (step.action in SUSPECT_ACTIONS)}{finding.observed}"
 
 
