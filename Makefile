@@ -170,7 +170,7 @@ NOT_IN_BENCH := early_mutants failover mutation recall release_search suite_orde
 	capture histories installation two_ranks
 BENCHMARKS := $(filter-out $(NOT_IN_BENCH:%=benchmarks/%.py),$(sort $(wildcard benchmarks/[!_]*.py)))
 
-bench: .venv/tools  ## the benchmarks of speed, in about half an hour
+bench: .venv/tools  ## the benchmarks of speed
 	@failed=; for script in $(BENCHMARKS); do echo "=== $$script"; $(DEV) $$script || failed="$$failed $$script"; done; \
 	[ -z "$$failed" ] || { echo "error: these benchmarks failed:$$failed" >&2; exit 1; }
 
