@@ -13,7 +13,8 @@ from types import ModuleType
 import pytest
 
 import zabcheck as api
-from zabcheck.checker import Options, UsageError, state_machine
+from tests.checker.agreement import needs_core
+from zabcheck.checker import Limits, Options, UsageError, check, state_machine
 from zabcheck.model_imports import _left_on_path
 from zabcheck.model_loader import load_model
 
@@ -180,6 +181,16 @@ def test_an_edit_of_a_data_file_counts():
     for limit, verdict in (("2", "holds"), ("3", "violated")):
         Path("limit.txt").write_text(limit)
         assert api.check("reads.py").verdict == verdict
+
+
+@needs_core
+def test_a_model_is_saved_after_its_file_was_loaded_again():
+    """A checkpoint names the classes of the model's values by their module."""
+    file = Path(__file__).parents[1] / "model/two_phase_commit.py"
+    model = load_model(str(file))
+    load_model(str(file))
+    check(model, None, Options(checkpoint=Path("saved"), limits=Limits(depth=3)), engine="native")
+    assert check(model, None, Options(resume=Path("saved")), engine="native").verdict == "holds"
 
 
 def test_an_edit_counts_for_each_model_in_the_directory():

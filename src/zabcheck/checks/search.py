@@ -71,8 +71,7 @@ def run_and_explain(
     query: Query, engine: str | None = None, simulation: Simulation | None = None
 ) -> CheckResult:
     """Run a prepared query, apply the pass rule, and annotate any counterexample with its root cause."""
-    with query.model.use_own_modules():
-        return decide(query, partial(_run, engine=engine, simulation=simulation))
+    return decide(query, partial(_run, engine=engine, simulation=simulation))
 
 
 def _run(query: Query, engine: str | None, simulation: Simulation | None) -> CheckResult:
