@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -27,7 +28,8 @@ def cfg(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def test_uses_the_configured_server_ids(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(SERVERS + "server.4=zk4:2888:3888:observer\n")
     outcome = zabcheck(*SMALL, *ELECTED, "--json", "-")
-    assert (outcome.status, outcome.err) == (0, "")
+    warning = "zabcheck: warning: 3.9.4 violates a guarantee in other checks; see `zabcheck releases 3.9.4`\n"
+    assert (outcome.status, outcome.err) == (0, warning)
     result = json.loads(outcome.out)
     assert {"servers": 3, "observers": 1, "quorum": "zoo.cfg"}.items() <= result["scope"].items()
     fields = [
@@ -54,8 +56,12 @@ def test_accepts_bounds_that_match_the_configuration(zabcheck: Callable[..., Any
 def test_simulate_accepts_a_configuration(zabcheck: Callable[..., Any], cfg: Path) -> None:
     cfg.write_text(GROUPS)
     outcome = zabcheck("simulate", *SMALL[1:], "--walks", 2, "--json", "-")
-    assert (outcome.status, outcome.err) == (3, "")
-    assert json.loads(outcome.out)["scope"]["quorum"] == "zoo.cfg"
+    result = json.loads(outcome.out)
+    assert (outcome.status, result["scope"]["quorum"]) == (3, "zoo.cfg")
+    assert all(
+        re.match("zabcheck: warning: .*(other bounds|other checks)", line)
+        for line in outcome.err.splitlines()
+    )
 
 
 @pytest.mark.slow
