@@ -33,7 +33,7 @@ _NEEDED_FIELDS = Struct(">q8xQ28xqQ")
 
 
 class NodeBlock(NamedTuple):
-    """What some adjacent znodes of a snapshot add to a `ReplicaTree`."""
+    """A decoded run of consecutive znodes in a snapshot, with its partial digest."""
 
     packed: dict[str, bytes]
     # The parents that must precede the block.
