@@ -130,9 +130,9 @@ def _is_json_log(log: ServerLog) -> bool:
     with suppress(UnreadableError), log.open() as stream:  # its reader reports the error
         for chunk in read_chunks(stream):
             report_reading()
-            matches = (
-                _LINE_WITH_OBJECT_PATTERN.finditer(chunk) if b"{" in chunk else ()
-            )  # that test is faster
+            if b"{" not in chunk:  # faster than the pattern
+                continue
+            matches = _LINE_WITH_OBJECT_PATTERN.finditer(chunk)
             lines = (chunk[chunk.rfind(b"\n", 0, each.start()) + 1 : each.end()] for each in matches)
             if any(map(is_complete_json_line, lines)):
                 return True

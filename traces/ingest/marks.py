@@ -158,9 +158,9 @@ def _is_own_result(content: bytes) -> bool:
 
 def match_marks(content: bytes, name: str = "") -> list[Kind]:
     """Return the kinds of evidence whose marks occur in the content or the name."""
-    if _is_own_result(content):
-        return []
     text = content.replace(b"\0", b"")  # NUL pads the characters of UTF-16 and UTF-32
+    if _is_own_result(text):
+        return []
     kinds = [
         kind
         for kind, marks in MARKS.items()
