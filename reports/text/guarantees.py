@@ -151,7 +151,7 @@ def describe_archive(archive: ArchiveComparison) -> str:
     elif not archive.is_tree_continued:
         reason = "the earlier data trees differ, or no log leads from them to the later one"
     else:
-        reason = "see the other problems"
+        return f"the later disks have everything that was {subject}, but see the other problems"
     return f"undecided whether everything that was {subject} has survived: {reason}"
 
 

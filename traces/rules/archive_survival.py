@@ -30,6 +30,8 @@ def compare_archive(
     order: EpochOrder,
     last_epoch: int,
     served_zxid: int,
+    *,
+    has_equal_records: bool,
 ) -> ArchiveComparison:
     """Follow the initial histories back from the last epoch to the last transaction that may have been committed.
 
@@ -45,10 +47,13 @@ def compare_archive(
         (each.epoch, each.leader) for _, each in order.list_initial_histories() if each.leader is not None
     }
     is_reused = any(epoch == own and sid != other for epoch, sid in archive.leaders for own, other in leaders)
+    is_omitted, is_behind = order.find_omitting(zxid, 0) is not None, 0 < served_zxid < archive.probed_zxid
+    if is_omitted and has_equal_records and not is_behind and _is_back_on_disks(zxid, disks, order):
+        return ArchiveComparison(archive.name, zxid=zxid, is_history_continued=True)
     if (
         is_reused
-        or 0 < served_zxid < archive.probed_zxid
-        or order.find_omitting(zxid, 0)
+        or is_behind
+        or is_omitted
         or (last_epoch <= get_epoch(zxid) and max(ends, default=inf) < zxid)
     ):
         return ArchiveComparison(archive.name, zxid=zxid, is_history_continued=False)
@@ -58,11 +63,25 @@ def compare_archive(
             return ArchiveComparison(archive.name, zxid=zxid, unlinked_epoch=epoch)
         epoch = get_epoch(history.zxid)
     holders = {sid for sid, disk in disks.items() if _is_complete(disk) and disk.last_zxid >= zxid}
-    is_shared = any(
-        first.zxid <= zxid <= last.zxid for disk in disks.values() for first, last in disk.contiguous_ranges
-    )
+    is_shared = any(_has_record(disk, zxid) for disk in disks.values())
     is_kept = is_shared and not order.has_reused_numbers and order.members.is_quorum(frozenset(holders))
     return ArchiveComparison(archive.name, zxid=zxid, is_history_continued=is_kept or None)
+
+
+def _is_back_on_disks(zxid: int, disks: Mapping[int, DiskHistory], order: EpochOrder) -> bool:
+    """Return whether the last epoch has a transaction that some epoch omits, as after a restore of the archive."""
+    *_, (_, last) = order.list_initial_histories()
+    holders = frozenset(
+        sid
+        for sid, disk in disks.items()
+        if _has_record(disk, zxid)
+        and not any(start.link.before < zxid < start.link.after for start in disk.epoch_starts)
+    )
+    return (last.zxid >= zxid or last.epoch == get_epoch(zxid)) and order.members.is_quorum(holders)
+
+
+def _has_record(disk: DiskHistory, zxid: int) -> bool:
+    return any(first.zxid <= zxid <= last.zxid for first, last in disk.contiguous_ranges)
 
 
 def _bound_commits(archive: EarlierArchive, disks: Mapping[int, DiskHistory]) -> Hex | None:

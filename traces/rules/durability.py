@@ -191,6 +191,7 @@ class DurabilityRule(Rule):
                 Hex(history.zxid),
                 _is_read(zxid, commit.events),
                 is_probable=commit.doubt is not None,
+                has_returned=self.order.has_returned(zxid, commit.numbering),
             ),
             events=(*commit.events, *history.events),
             doubt=commit.doubt or history.doubt,

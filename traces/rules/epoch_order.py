@@ -322,7 +322,9 @@ class EpochOrder(Rule):
         return sid in epoch.members or self.is_followed(epoch, by=sid)
 
     def has_returned(self, zxid: int, numbering: int) -> bool:
-        """Return whether a leader of a later numbering started from a history with this transaction."""
+        """Return whether a transaction that an epoch omits is in the last history, or in one of a later numbering."""
+        if numbering == len(self._histories) - 1:
+            return self._histories[numbering].is_in_last(zxid)
         return any(
             later > numbering
             and history.zxid >= zxid

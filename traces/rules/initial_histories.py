@@ -137,6 +137,16 @@ class InitialHistories:
             index = self._next_shorter.get(index, len(self.ordered))
         return None
 
+    def is_in_last(self, zxid: int) -> bool:
+        """Return whether the last epoch is known to descend from a history that has a transaction."""
+        epoch = self._epochs[-1]
+        for history in reversed(self.ordered):
+            if history.epoch == epoch:
+                epoch = get_epoch(history.zxid)
+                if epoch <= get_epoch(zxid):
+                    return history.zxid >= zxid
+        return False
+
     def find_containing(self, zxid: int, after: int = 0) -> InitialHistory | None:
         """Return the next epoch after the transaction's own and ``after``, if it is known to start with it.
 

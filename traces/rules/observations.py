@@ -230,11 +230,16 @@ class Observations(Rule):
 
     def _list_earlier_observations(self) -> Iterator[Observation]:
         """Yield the zxids of probes and the ends of the logs in copies, if a later epoch omits them."""
+        order = self._order
         for name, probe in self.context.inventory.served_zxids:
             zxid, sid = Hex(probe.zxid or 0), probe.server
             event = Applied(track=f"s{sid}/probe", seq=0, server=sid, wall=probe.time, at=name, zxid=zxid)
-            if self._is_omitted(zxid):
-                yield Observation(int(zxid), Proof.APPLIED, False, sid, event, inf)
+            # The time shows to which use of an epoch number a probe belongs. The logs may be in UTC.
+            times = (probe.time or inf, probe.utc_time or inf)
+            numbering, other = (order.find_epoch(zxid, event, sid, time).numbering for time in times)
+            is_placed = not order.has_reused_numbers or (probe.time is not None and numbering == other)
+            if is_placed and get_counter(zxid) and order.find_omitting(zxid, numbering):
+                yield Observation(int(zxid), Proof.APPLIED, False, sid, event, times[0])
         for disk, end in self._list_omitted_copies():
             if end.zxid not in self._synchronized[disk.server]:
                 yield Observation(int(end.zxid), Proof.LOGGED, False, disk.server, end, inf)
@@ -244,7 +249,7 @@ class Observations(Rule):
             yield from ((disk, end) for _, end in disk.contiguous_ranges if self._is_omitted(end.zxid))
 
     def _is_omitted(self, zxid: int) -> bool:
-        """Return whether an epoch omits a transaction. No copy or probe shows which use of a number it belongs to."""
+        """Return whether an epoch omits a transaction. No copy shows which use of a number it belongs to."""
         order = self._order
         return bool(get_counter(zxid) and not order.has_reused_numbers and order.find_omitting(zxid, 0))
 
