@@ -67,15 +67,17 @@ def describe_stall(incident: Incident) -> str:
     return TEXT_BY_STALL[stall.kind].format(joiners=name_servers(stall.joiners, incident)) if stall else ""
 
 
-def list_cause_fields(incident: Incident) -> Iterator[tuple[str, str]]:
+def list_cause_fields(incident: Incident, outage_label: str) -> Iterator[tuple[str, str]]:
     """Yield the lines on the causes of the ongoing disruptions. Damaged files have their own lines."""
     damaged = {damage.server for damage in incident.damages}
-    fields = [("Cause", describe_stall(incident))] if incident.stall else []
+    fields = [(outage_label, describe_stall(incident))] if incident.stall else []
     ongoing = (item for item in incident.disruptions if item.is_ongoing)
     for scope, cause in ((item.scope, cause) for item in ongoing for cause in item.causes):
         # A stopped or frozen minority is not the cause of the status.
         label = (
-            "Cause" if incident.needs_help or incident.stall or scope is DisruptionScope.EXCERPT else "Absent"
+            outage_label
+            if incident.needs_help or incident.stall or scope is DisruptionScope.EXCERPT
+            else "Absent"
         )
         errors = [error for error in cause.errors if not (error.about == "start" and error.server in damaged)]
         clauses = describe_errors(errors, incident)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
@@ -9,7 +10,7 @@ from zabcheck.reports.text.humanize import format_count, format_time_clause, joi
 from zabcheck.reports.text.sanitize import quote_spaces, sanitize_name
 from zabcheck.reports.text.servers import name_server, name_servers
 from zabcheck.traces.results.incident import format_log_time
-from zabcheck.traces.results.losses import list_lost_writes, list_unproven_losses
+from zabcheck.traces.results.losses import MAX_CHANGED_PATHS, list_lost_writes, list_unproven_losses
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -20,15 +21,19 @@ if TYPE_CHECKING:
 
 MAX_LISTED_WRITES = 3
 MAX_LISTED_PATHS = 3
+RETURNED = "a later leader had them again"
 
 
-def list_lost_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
+def list_lost_fields(outcome: Outcome, *, verbose: bool) -> Iterator[tuple[str, str]]:
     """Yield the lines on the lost zxids, the lost writes of clients, and the znodes that those lines do not name."""
     losses, writes = outcome.losses, list_lost_writes(outcome)[:MAX_LISTED_WRITES]
-    ranges = [(loss.after + 1, loss.until) for loss in losses if loss.is_violation and loss.until]
+    violations = [loss for loss in losses if loss.is_violation and loss.until]
+    missing = [loss for loss in violations if not loss.has_returned]
     # The headline names a single transaction.
-    if (count := sum(last - first + 1 for first, last in ranges)) > max(len(writes), 1):
-        yield "Lost", f"{format_count(count, 'committed transaction')}, {_format_ranges(ranges)}"
+    if _count_transactions(missing) > max(len(writes), 1):
+        yield "Lost", _describe_violations(missing)
+    if returned := [loss for loss in violations if loss.has_returned]:
+        yield "Lost", f"{_describe_violations(returned)}; {RETURNED}"
     for write in writes:
         request, time = (
             " ".join(filter(None, (write.op, quote_spaces(write.path or "")))),
@@ -40,13 +45,26 @@ def list_lost_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
         yield "Lost", f"probably the transactions after {unproven.after} up to {unproven.until}"
         losses = (unproven,)
     found = outcome.lost.paths if outcome.lost else {}
-    paths = [*dict.fromkeys(path for loss in losses for path in loss.paths or found.get(loss, ()))]
+    by_loss = [loss.paths or found.get(loss, ()) for loss in losses if not loss.has_returned]
+    paths = [*dict.fromkeys(chain.from_iterable(by_loss))]
     if {*paths} - {write.path for write in writes}:
         listed = [
-            *(quote_spaces(sanitize_name(path)) for path in paths[:MAX_LISTED_PATHS]),
-            *["other znodes"] * (len(paths) > MAX_LISTED_PATHS),
+            quote_spaces(sanitize_name(path)) for path in paths[: None if verbose else MAX_LISTED_PATHS]
         ]
+        if len(listed) < len(paths):
+            listed.append("other znodes")
+        elif MAX_CHANGED_PATHS in map(len, by_loss):
+            listed.append("possibly other znodes")
         yield "Changed", join_with_and(listed)
+
+
+def _count_transactions(violations: Iterable[DataLoss]) -> int:
+    return sum(loss.until - loss.after for loss in violations)
+
+
+def _describe_violations(violations: Sequence[DataLoss]) -> str:
+    count = format_count(_count_transactions(violations), "committed transaction")
+    return f"{count}, {_format_ranges((loss.after + 1, loss.until) for loss in violations)}"
 
 
 def _describe_loss(loss: DataLoss, incident: Incident | None) -> str:
@@ -73,8 +91,8 @@ def _describe_loss(loss: DataLoss, incident: Incident | None) -> str:
             f"were lost when it rejoined{format_time_clause('at', loss.when)}"
         )
     return (
-        f"{transactions} up to at least {loss.until} (the last zxid in the logs) "
-        f"were lost{format_time_clause('at', loss.when)}{'; a later leader had them again' * loss.has_returned}"
+        f"{transactions} up to at least {loss.until} "
+        f"were lost{format_time_clause('at', loss.when)}{f'; {RETURNED}' * loss.has_returned}"
     )
 
 

@@ -47,10 +47,10 @@ def list_restart_risks(outcome: Outcome) -> list[str]:
     return [*(_describe_risk(_name_server(outcome, each), each) for each in at_risk), *filter(None, [harm])]
 
 
-def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
+def list_recovery_fields(outcome: Outcome, outage_label: str) -> Iterator[tuple[str, str]]:
     """Yield a line for each damaged directory: why the server fails or lacks transactions, or that it recovers."""
     causes = {
-        problem.servers[0]
+        problem.servers[0]: "Cause" if problem.status is outcome.status else outage_label
         for problem in outcome.problems
         if problem.kind in RECOVERY_PROBLEM_KINDS and problem.status in (outcome.status, Status.OUTAGE)
     }
@@ -62,7 +62,7 @@ def list_recovery_fields(outcome: Outcome) -> Iterator[tuple[str, str]]:
         )
         groups[replace(each, server=0, snapshot=None, advice=None) if is_shared else each.server].append(each)
     for recovery, *twins in groups.values():
-        server, label = _name_server(outcome, recovery), "Cause" if recovery.server in causes else "Warning"
+        server, label = _name_server(outcome, recovery), causes.get(recovery.server, "Warning")
         server = format_servers([each.server for each in (recovery, *twins)]) if twins else server
         if recovery.damage:
             yield "Cause", describe_damage(server, recovery.damage)

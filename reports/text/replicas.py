@@ -127,7 +127,7 @@ def _describe_trees(
     lagging = [r.server for r in replicas if not r.has_discarded_tail and r.last_zxid < (zxid or 0)]
     if is_brief and current and lagging:
         size, servers = (
-            format_count(replicas[0].znode_count, "znode"),
+            format_count(comparison.count_nodes(replicas[0]), "znode"),
             format_servers(sorted(current + lagging)),
         )
         yield f"{servers} are consistent, with {size} at zxid {zxid}"
@@ -135,12 +135,12 @@ def _describe_trees(
     elif comparison.difference_count:
         yield join_with_and(
             [
-                f"{format_count(replica.znode_count, 'znode')} on server {replica.server}"
+                f"{format_count(comparison.count_nodes(replica), 'znode')} on server {replica.server}"
                 for replica in replicas
             ]
         )
     elif current and not lacking:
-        size = format_count(replicas[0].znode_count, "znode")
+        size = format_count(comparison.count_nodes(replicas[0]), "znode")
         yield f"{format_servers(current)} {'have the same' if len(current) > 1 else 'has'} {size} at zxid {zxid}"
     for replica in replicas:
         if replica.has_discarded_tail:

@@ -12,6 +12,7 @@ from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.transactions import decode_txn, fingerprint_txn, list_changed_paths
 from zabcheck.traces.event import Record
 from zabcheck.traces.results.location import parse_event_location
+from zabcheck.traces.results.losses import MAX_CHANGED_PATHS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -19,8 +20,6 @@ if TYPE_CHECKING:
     from zabcheck.traces.event import Operation
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.incident import DataLoss
-
-MAX_PATHS = 10
 
 
 def find_changed_paths(
@@ -37,7 +36,7 @@ def find_changed_paths(
             paths = [*decoded.get((zxid, event.body), (*event.made, *paths))]
         found[loss] += ((zxid, path) for path in paths if path)
     return {
-        loss: tuple(dict.fromkeys(path for _, path in sorted(pairs, key=itemgetter(0))))[:MAX_PATHS]
+        loss: tuple(dict.fromkeys(path for _, path in sorted(pairs, key=itemgetter(0))))[:MAX_CHANGED_PATHS]
         for loss, pairs in found.items()
     }
 

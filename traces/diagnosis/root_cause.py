@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from dataclasses import replace
 from operator import itemgetter
-from typing import TYPE_CHECKING, TypeGuard
+from typing import TYPE_CHECKING, NamedTuple, TypeGuard
 
 from zabcheck.checker.dsl.report_data import Standing
 from zabcheck.formats.zxids import get_epoch
@@ -23,7 +23,7 @@ from zabcheck.traces.diagnosis.lifecycle import (
     ProcessStopped,
 )
 from zabcheck.traces.diagnosis.timeline import Timeline
-from zabcheck.traces.event import Activated, Claim, Closed, Operation, Record, SessionState, Started
+from zabcheck.traces.event import Activated, Claim, Closed, Loaded, Operation, Record, SessionState, Started
 from zabcheck.traces.history.steps import STEP_EVENTS
 from zabcheck.traces.results.finding import Fate, find_view_index
 from zabcheck.traces.results.incident import format_log_time
@@ -212,6 +212,14 @@ def _has_transaction_path(event: Base, zxid: int | None) -> TypeGuard[Record | O
     return isinstance(event, Record)
 
 
+class _Stop(NamedTuple):
+    """The last sign that a process was running, and its position among the entries."""
+
+    position: int
+    time: float | None
+    activity: Base
+
+
 def _collect_lifecycle_inputs(
     timeline: Timeline, zxid: int | None
 ) -> tuple[list[tuple[float | None, Base]], dict[tuple[str, int], Base]]:
@@ -221,11 +229,10 @@ def _collect_lifecycle_inputs(
     of ``zxid`` at its timestamp.
     """
     entries: list[tuple[float | None, Base]] = []
-    # By server: the index in ``entries`` after its last activity, and the time and event of that activity.
-    last_activity: dict[int | None, tuple[int, float | None, Base]] = {}
+    last_activity: dict[int | None, _Stop] = {}  # by server
     # The servers with a connection that closed after their last log event.
     closed: set[int | None] = set()
-    stops: list[tuple[int, float | None, Base]] = []
+    stops: list[tuple[_Stop, int]] = []  # each with the position of the restart
     records: list[tuple[float | None, Record]] = []
     for time, event in replace(timeline, record_zxids=range(0) if zxid is None else range(zxid, zxid + 1)):
         if is_disk_track(event.track):
@@ -233,29 +240,63 @@ def _collect_lifecycle_inputs(
                 records.append((time, event))
             continue
         if isinstance(event, Started) and event.server in last_activity:
-            stops.append(last_activity[event.server])
+            stops.append((last_activity[event.server], len(entries)))
         if type(event) in EVENT_HANDLERS or type(event) in STEP_EVENTS:
             entries.append((time, event))
         if is_log_track(event.track):
-            last_activity[event.server] = len(entries), time, event
+            last_activity[event.server] = _Stop(len(entries), time, event)
             closed.discard(event.server)
         elif isinstance(event, Closed) and event.server not in closed:
             # Only the first close dates a crash: the kernel delays a FIN until a slow peer has read all data.
-            last_activity[event.server] = len(entries), time, event
+            last_activity[event.server] = _Stop(len(entries), time, event)
             closed.add(event.server)
+    leader = _find_epoch_leader(entries, zxid)
+    first = min(records, key=lambda pair: (pair[0] or math.inf, pair[1].server != leader), default=None)
+    probes = [
+        (probe.server, probe.utc_time + (timeline.happens_before.utc_offset or 0))
+        for _, probe in timeline.recording.list_served_zxids()
+        if probe.utc_time
+    ]
+    postponed = []
+    for stop, restart in stops:
+        # An idle server logs nothing, but it still ran when it answered a probe or logged the transaction.
+        sid = stop.activity.server
+        times = [time for server, time in probes if server == sid]
+        if first and first[0] and (sid == leader or _restarts_with(entries, restart, first[1].zxid)):
+            times.append(first[0])
+        postponed.append(_postpone(stop, times, entries[stop.position : restart + 1]))
     activity_by_stop = {}
-    for index, time, activity in sorted(stops, key=itemgetter(0), reverse=True):
-        stop = ProcessStopped(track=f"s{activity.server}/end", seq=index, server=activity.server, wall=time)
-        entries.insert(index, (time, stop))
-        activity_by_stop[stop.track, stop.seq] = activity
-    if records:
-        time, record = min(
-            records,
-            key=lambda pair: (pair[0] or math.inf, pair[1].server != _find_epoch_leader(entries, zxid)),
+    for position, time, activity in sorted(postponed, key=lambda stop: (stop.position, stop.time or 0))[::-1]:
+        track = f"s{activity.server}/end"
+        entries.insert(
+            position, (time, ProcessStopped(track=track, seq=position, server=activity.server, wall=time))
         )
-        index = next((i for i, (t, _) in enumerate(entries) if t and time and t >= time), len(entries))
-        entries.insert(index, (time, record))
+        activity_by_stop[track, position] = activity
+    if first:
+        time = first[0]
+        entries.insert(
+            next((i for i, (t, _) in enumerate(entries) if t and time and t >= time), len(entries)), first
+        )
     return entries, activity_by_stop
+
+
+def _restarts_with(entries: Sequence[tuple[float | None, Base]], restart: int, zxid: int) -> bool:
+    """Return whether the history that a server loads at a restart has a transaction, and ends in its epoch."""
+    sid, later = entries[restart][1].server, (entries[index][1] for index in range(restart, len(entries)))
+    loaded = next((each.zxid for each in later if isinstance(each, Loaded) and each.server == sid), 0)
+    return loaded >= zxid and get_epoch(loaded) == get_epoch(zxid)
+
+
+def _postpone(
+    stop: _Stop, times: Iterable[float], until_restart: Sequence[tuple[float | None, Base]]
+) -> _Stop:
+    """Move a stop to the last of the times that precede the restart, which is the last of the following entries."""
+    start, end = stop.time or math.inf, until_restart[-1][0] or 0
+    last = max((time for time in times if start < time < end), default=None)
+    if last is None:
+        return stop
+    passed = next(index for index, (time, _) in enumerate(until_restart) if time and time > last)
+    return _Stop(stop.position + passed, last, stop.activity)
 
 
 def _find_epoch_leader(entries: Iterable[tuple[float | None, Base]], zxid: int | None) -> int | None:

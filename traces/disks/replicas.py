@@ -77,6 +77,7 @@ def check_replicas(recording: OpenRecording) -> ReplicaComparison | None:
     comparison, redact = compare_replicas(disks), recording.redact_znode_path
     return replace(
         comparison,
+        release=recording.members.release,
         differences=tuple(replace(item, path=redact(item.path)) for item in comparison.differences),
     )
 

@@ -15,6 +15,7 @@ from zabcheck.traces.disks.tree_diff import MAX_LISTED_DIFFERENCES, list_differe
 from zabcheck.traces.event import Hex
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.folders import Choice, Defect, InventoryRow, Paths, name_folder
+from zabcheck.traces.results.replicas import compute_node_count
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
@@ -112,7 +113,7 @@ def _describe(ensemble: StoppedEnsemble, folder: Disk, disk: Disk, rebuilt: Rebu
     row = InventoryRow((), folder.current_epoch, defect)
     if not disk.last_zxid:
         return row
-    count = len(tree) + _count_unstored(ensemble.recording.members.release)
+    count = compute_node_count(len(tree), ensemble.recording.members.release)
     return replace(row, last_zxid=Hex(zxid), time=_find_time(disk, tree, zxid), znode_count=count)
 
 
@@ -166,10 +167,4 @@ def count_znodes(disk: Disk, release: str) -> tuple[int, int]:
             while path not in lasting and path in tree:
                 lasting.add(path)
                 path = get_parent_path(path)
-    unstored = _count_unstored(release)
-    return len(tree) + unstored, len(lasting) + unstored
-
-
-def _count_unstored(release: str) -> int:
-    """``srvr`` counts the root twice and, after 3.4, ``/zookeeper/config``."""
-    return 1 if release.startswith("3.4.") else 2
+    return compute_node_count(len(tree), release), compute_node_count(len(lasting), release)

@@ -97,7 +97,7 @@ def test_verbose_shows_the_lifecycle_of_the_lost_transaction(zabcheck, monkeypat
 def test_no_report_says_only_that_equal_trees_were_not_compared(zabcheck, tmp_path: Path) -> None:
     page, junit = tmp_path / "r.html", tmp_path / "r.xml"
     text = zabcheck("validate", "discarded-write", "--verbose", "--html", page, "--junit", junit).out
-    assert "have the same 10 znodes" in text
+    assert "have the same 11 znodes" in text
     for report in (text, page.read_text("utf-8"), junit.read_text("utf-8")):
         entry = " ".join(report.split()).rpartition("TreeAgreement")[2][:400]
         assert "the trees on the disks were compared instead" in entry

@@ -60,7 +60,14 @@ def write_empty_quorum(folder, leader):
 @pytest.mark.parametrize(
     ("name", "after", "first", "until", "is_violation", "paths"),
     [
-        ("forced-quorum.tar.gz", ONE + 0x20, ONE + 0x21, ONE + 0x86, True, [f"/w{n}" for n in range(31, 41)]),
+        (
+            "forced-quorum.tar.gz",
+            ONE + 0x20,
+            ONE + 0x21,
+            ONE + 0x86,
+            True,
+            [f"/w{n}" for n in range(31, 131)],
+        ),
         ("restored-backup.tar.gz", ONE + 0x20, ONE + 0x21, ONE + 0x1A9, False, []),
         ("deleted-logs.tar.gz", ONE + 0x34, TWO + 1, TWO + 1, False, []),  # no file shows the end of epoch 1
         ("lost-write.zip", ONE + 2, ONE + 3, ONE + 3, True, ["/t"]),
