@@ -10,7 +10,7 @@ from zabcheck.reports.text.errors import describe_errors
 from zabcheck.reports.text.humanize import format_duration
 from zabcheck.reports.text.servers import name_servers
 from zabcheck.reports.text.timeline import MAX_VERBOSE_LINES, find_leader_stops
-from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
+from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.disruption import CauseKind, DisruptionScope
 from zabcheck.traces.results.incident import StallKind, format_log_time
 
@@ -107,7 +107,7 @@ def list_earlier_fields(
     if verbose:
         for disruption in past[-MAX_VERBOSE_LINES:]:
             yield "Earlier", _describe_past(disruption, disruption.causes, incident)
-            is_check = disruption.advice.kind in READ_ONLY_ADVICE.difference(BACKUP_ADVICE)
+            is_check = not disruption.advice.changes_server and disruption.advice.kind not in BACKUP_ADVICE
             yield "Next", ("" if is_check else "if it happens again, ") + format_advice(disruption.advice)
         ongoing_errors = (
             error

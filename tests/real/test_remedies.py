@@ -29,7 +29,7 @@ from zabcheck.implementation.local.apache import DEBIAN_JAR_DIR, build_classpath
 from zabcheck.implementation.local.layout import free_ports
 from zabcheck.model.zookeeper.catalog.bugs import find_bug
 from zabcheck.model.zookeeper.catalog.releases import list_release_bugs
-from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
+from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.incident import StallKind
 
 SCRIPT = Path(__file__).parents[2] / "docs/collect-recording.sh"
@@ -690,10 +690,9 @@ BUILDS = dict.fromkeys((repair_admin_restore, repair_admin_restore_without_files
 
 def test_all_advice_is_tested_or_read_only():
     # `test_recovery` tests the repairs of single files.
-    assert {*CASES.values(), AdviceKind.MOVE_FILES_ASIDE, AdviceKind.FOLLOW_PLAN} == set(
-        AdviceKind
-    ) - READ_ONLY_ADVICE, (
-        "advice that changes no server belongs in READ_ONLY_ADVICE; any other needs a case in CASES"
+    tested = {*CASES.values(), AdviceKind.MOVE_FILES_ASIDE, AdviceKind.FOLLOW_PLAN}
+    assert tested == {kind for kind in AdviceKind if kind.changes_server}, (
+        "advice that changes a server needs a case in CASES"
     )
 
 

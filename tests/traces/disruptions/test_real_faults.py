@@ -19,7 +19,7 @@ from zabcheck.cli.main import main
 from zabcheck.reports.text.status import list_status_fields
 from zabcheck.traces import jsonl
 from zabcheck.traces.ingest.opening import open_recording
-from zabcheck.traces.results.advice import READ_ONLY_ADVICE, AdviceKind
+from zabcheck.traces.results.advice import AdviceKind
 
 DATA = Path(__file__).parents[2] / "data"
 # By recording: whether the fault is ongoing, its kind, the servers of the cause, and the next step.
@@ -171,7 +171,7 @@ def test_event_file_and_redaction_keep_the_cause(name, recordings, tmp_path, cap
         jsonl.lines(open_recording([str(recordings / name)]).export_events())
     )
     expected = [
-        (*fault, advice if AdviceKind[advice] in READ_ONLY_ADVICE else "VALIDATE_SERVER_FILES")
+        (*fault, "VALIDATE_SERVER_FILES" if AdviceKind[advice].changes_server else advice)
         for *fault, advice in FAULTS[name]
     ]
     assert list_faults(validate(tmp_path / "events.jsonl")) == expected
