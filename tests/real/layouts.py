@@ -22,12 +22,12 @@ from kazoo.client import KazooClient
 
 from tests.real.ensemble import TIMEOUT, Ensemble
 from tests.real.jars import find_builds
+from tests.traces.incidents.summary import describe_incident
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.validation.validate import compute_exit_status
 from zabcheck.implementation.local.apache import build_classpath, detect_release
-from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -123,9 +123,9 @@ def build_plan(outcome: Outcome, recording: OpenRecording, need: Need) -> Recove
         # There can be neither a plan nor a search, so the disks are not read again.
         doubts = (Doubt(DoubtKind.UNKNOWN_VOTERS, recording.members.voters),)
         return RecoveryPlan(RestartResult(), recording.members.release, doubts=doubts)
-    from zabcheck.traces.restart import planner, problem, search  # noqa: PLC0415 - slow to import
+    from zabcheck.traces.restart import disks, planner, problem, search  # noqa: PLC0415 - slow to import
 
-    ensemble = problem.StoppedEnsemble(recording, search.WhatIf())
+    ensemble = problem.StoppedEnsemble(recording, disks.WhatIf())
     search_once = search.cache_searches(search.search_problem)
     restart = search_once(ensemble.repaired_problem)
     # The first step of a plan checks which files a server reads, but a pass cannot.

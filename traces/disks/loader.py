@@ -18,7 +18,6 @@ from __future__ import annotations
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.data_tree import OPEN_ACL_KEY, OPEN_ACL_UNSAFE
@@ -37,8 +36,7 @@ from zabcheck.formats.transactions import (
 from zabcheck.formats.zxids import parse_zxid_from_name
 from zabcheck.model.zookeeper.catalog.unmodeled_bugs import BREAKS_ACL, FAILS_ON_ACL, OMITS_ACL, UNLINKS_ZNODE
 from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
-from zabcheck.traces.readers.disks.data_dir import scan_snapshot
-from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments, select_segments
+from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segments
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import LoadFaults
 
@@ -72,14 +70,6 @@ def get_loader(release: str, *, reads_acls: bool = False) -> Loader | None:
         is_in_ranges(release, bug.affects) for bug in (UNLINKS_ZNODE, FAILS_ON_ACL, BREAKS_ACL, OMITS_ACL)
     )
     return Loader(unlinks, fails or reads_acls, breaks, not omits)
-
-
-def predict_load(snapshot: Source, logs: Sequence[Source], release: str) -> LoadFaults:
-    """Return the faults of the tree that a release builds from a valid snapshot and the logs."""
-    select = partial(select_segments, logs, parse_zxid_from_name(snapshot.basename, "snapshot") or 0)
-    if (loader := get_loader(release)) and may_load_wrongly(scan_snapshot(snapshot), select):
-        return Replay(snapshot, select()).predict(loader)
-    return LoadFaults()
 
 
 def may_load_wrongly(scan: SnapshotScan, select_until: Callable[[int], Sequence[LogSegment]]) -> bool:

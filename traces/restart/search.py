@@ -20,8 +20,6 @@ from zabcheck.checker.exploration.problem import Limits, Options
 from zabcheck.checker.run import check
 from zabcheck.model.formatting import join_with_and
 from zabcheck.model.zookeeper.presets.restart import RestartScope, model
-from zabcheck.traces.restart.disks import WhatIf
-from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
 from zabcheck.traces.results.restart import (
     Doubt,
     DoubtKind,
@@ -36,18 +34,10 @@ if TYPE_CHECKING:
     from zabcheck.checker.result import CheckResult
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.presets.restart import Outcome
-    from zabcheck.traces.ingest.recording import OpenRecording
-
-__all__ = ["WhatIf", "search_problem", "search_start_orders", "summarize_search"]
+    from zabcheck.traces.restart.problem import RestartProblem
 
 # Seven servers need a tenth of this. It keeps nine from delaying a validation.
 MAX_STATES = 4_000_000
-
-
-def search_start_orders(recording: OpenRecording, what_if: WhatIf | None = None) -> RestartResult:
-    """Search all start orders of a recording within the default bounds and the enclosing limits."""
-    ensemble = StoppedEnsemble(recording, what_if or WhatIf())
-    return search_problem(ensemble.build_problem(ensemble.disks))
 
 
 def search_problem(problem: RestartProblem) -> RestartResult:

@@ -15,11 +15,11 @@ from functools import partial
 from random import Random
 
 from tests.real.loader.oracle import Load
+from tests.real.loader.prediction import predict_load
 from tests.real.loader.servers import MIXES, BusyServers, Setup, get_zxid
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.formats.streams.source import source_from_file
-from zabcheck.traces.disks.loader import predict_load
 from zabcheck.traces.results.status import Status
 
 MAX_BURSTS = 60

@@ -6,8 +6,8 @@ from base64 import b64decode
 from dataclasses import replace
 
 from tests.real.loader.oracle import Load, Score, run_program
+from tests.real.loader.prediction import predict_load
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.traces.disks.loader import predict_load
 
 SMALL_SCOPES = ("all 3 1 /a,/a/c", "all 2 2 /a,/a/c", "drawn 0 300")
 LARGE_SCOPES = (

@@ -19,7 +19,9 @@ from tests.real.diagnosis.truth import OBSERVATION_NAME
 from tests.real.restart.record import load_outage
 from tests.real.restart.start import Starter
 from zabcheck.traces.ingest.opening import open_recording
-from zabcheck.traces.restart.search import search_start_orders
+from zabcheck.traces.restart.disks import WhatIf
+from zabcheck.traces.restart.problem import StoppedEnsemble
+from zabcheck.traces.restart.search import search_problem
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -108,7 +110,8 @@ def compare(outage: Outage, result: RestartResult, order: StartOrder, start: Sta
 
 def score_set(folder: Path, starter: Starter, *, all_orders: bool) -> SetResult:
     outage = load_outage(folder)
-    result = search_start_orders(open_recording([str(folder / EVIDENCE_NAME)], outage.release))
+    ensemble = StoppedEnsemble(open_recording([str(folder / EVIDENCE_NAME)], outage.release), WhatIf())
+    result = search_problem(ensemble.build_problem(ensemble.disks))
     scored = SetResult([doubt.kind for doubt in result.limitations])
     if (best := result.recommended) is None:
         return scored

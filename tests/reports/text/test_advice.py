@@ -6,12 +6,12 @@ import re
 import pytest
 
 from tests.traces import outages
+from tests.traces.incidents.summary import describe_incident
 from tests.traces.incidents.test_reported_incidents import REPORTS, save
 from tests.traces.layouts import entries, relaid
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.reports.text.advice import format_advice
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.traces.results.advice import Advice, AdviceKind
 
 HARMFUL = re.compile(r"trust\.empty|version-2 (away|in place)|start all|restore the newest")

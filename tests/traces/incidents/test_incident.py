@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from tests.traces.incidents.summary import describe_incident
 from tests.traces.layouts import entries, relaid
 from tests.traces.outages import CASES, ServerLog, save, serving, write
 from tests.traces.zookeeper_files import log_of
@@ -14,7 +15,6 @@ from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.main import main
 from zabcheck.cli.validation.validate import compute_exit_status
 from zabcheck.reports.commands.validate_suite import build_validation_suite
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.traces.results.details.anomalies import AnomalyKind
 
 if TYPE_CHECKING:

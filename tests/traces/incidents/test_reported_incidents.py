@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import pytest
 
+from tests.traces.incidents.summary import describe_incident
 from tests.traces.layouts import FRONTS, LAYOUTS, NAMING, entries, relaid
 from tests.traces.outages import (
     ZOO_CFG,
@@ -25,7 +26,6 @@ from tests.traces.zookeeper_files import log_of
 from zabcheck import validate
 from zabcheck.cli.main import main
 from zabcheck.cli.validation.validate import compute_exit_status
-from zabcheck.reports.text.incident import describe_incident
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

@@ -8,14 +8,17 @@ import pytest
 
 from tests.traces.restart.ensembles import elect, generate, write_ensemble
 from zabcheck.traces.ingest.opening import open_recording
+from zabcheck.traces.restart.disks import WhatIf
+from zabcheck.traces.restart.problem import StoppedEnsemble
 from zabcheck.traces.restart.ranges import Ranges, Span
-from zabcheck.traces.restart.search import search_start_orders
+from zabcheck.traces.restart.search import search_problem
 
 pytestmark = pytest.mark.slow
 
 
 def search(folder, release="3.8.0"):
-    return search_start_orders(open_recording([str(folder)], release))
+    ensemble = StoppedEnsemble(open_recording([str(folder)], release), WhatIf())
+    return search_problem(ensemble.build_problem(ensemble.disks))
 
 
 def list_dropped(order, known):

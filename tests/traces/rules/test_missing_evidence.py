@@ -16,11 +16,11 @@ import pytest
 
 from tests.traces import degradations
 from tests.traces.evidence_mutations import keep_sources
+from tests.traces.incidents.summary import describe_incident
 from tests.traces.mutations import MUTATIONS, unpacked
 from tests.traces.outages import ServerLog
 from tests.traces.story import ONE, Story, add_disk, legal
 from zabcheck.checker import UsageError
-from zabcheck.reports.text.incident import describe_incident
 from zabcheck.traces.event import Activated, ElectionRestarted, LogFile, LogFileOpened, Record, Snapshot
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.ingest.redaction import Redactor
