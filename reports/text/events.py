@@ -10,7 +10,7 @@ import msgspec
 from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.event import Ballot, Sent
 from zabcheck.traces.results.details.steps import StepRejected
-from zabcheck.traces.results.finding import describe_known_bug, find_consistent_prefix
+from zabcheck.traces.results.finding import describe_bug_name, find_consistent_prefix
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -96,7 +96,7 @@ def list_finding_facts(
         ("Expected", finding.allowed if with_expectation else ""),
         ("Reason" if isinstance(finding.detail, StepRejected) else "Required", finding.guard),
         ("Undecided", finding.doubt),
-        ("Likely bug", describe_known_bug(finding) if with_bug else ""),
+        ("Likely bug", describe_bug_name(finding.known_bug) if with_bug and finding.known_bug else ""),
     )
     return [(label, text) for label, text in facts if text]
 

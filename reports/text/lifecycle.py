@@ -53,17 +53,15 @@ class _Clause(NamedTuple):
         return f"{self.actor.name} {self.predicate}" if self.actor else self.predicate
 
 
-def format_lifecycle(
-    lifecycle: Lifecycle, width: int, title: str = "Timeline", notes: Mapping[int, str] | None = None
-) -> list[str]:
-    """Return the lifecycle as wrapped lines: a heading that starts with ``title``, and one entry per event.
+def format_lifecycle(lifecycle: Lifecycle, width: int, notes: Mapping[int, str] | None = None) -> list[str]:
+    """Return the lifecycle as wrapped lines: a heading, and one entry per event.
 
     The root cause is followed by a line that starts with ``^`` and gives the reason, and by the expected behavior.
     ``notes`` has a line to put before an event, by the event's number.
     """
     events = describe_lifecycle_events(lifecycle)
     column = max((len(format_event_time(event)) for event, _ in events), default=1)
-    output = textwrap.wrap(f"{format_lifecycle_heading(lifecycle, title)}:", width, subsequent_indent="  ")
+    output = textwrap.wrap(f"{format_lifecycle_heading(lifecycle)}:", width, subsequent_indent="  ")
     expected = f"{EXPECTED_LABEL}: {sanitize_line(lifecycle.expected)}" if lifecycle.expected else ""
     for event, sentence in events:
         output += wrap_with_prefix(" " * (column + 4), (notes or {}).get(event.number, ""), width)

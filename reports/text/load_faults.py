@@ -17,10 +17,9 @@ MAX_PATHS = 3
 UNKNOWN_TYPE = "its release does not know an operation that a later release has logged"
 
 
-def format_paths(paths: Sequence[str], count: int = 0) -> str:
-    """Return the first of the paths, of which there are ``count`` if that is more."""
-    count = max(count, len(paths))
-    more = [f"{count - MAX_PATHS:,} more"] * (count > MAX_PATHS)
+def format_paths(paths: Sequence[str]) -> str:
+    """Return the first paths, and the number of the others."""
+    more = [f"{len(paths) - MAX_PATHS:,} more"] if len(paths) > MAX_PATHS else []
     # Reports set text between backticks as code.
     return join_with_and(
         [*(quote_spaces(sanitize_name(path)).replace("`", r"\x60") for path in paths[:MAX_PATHS]), *more]

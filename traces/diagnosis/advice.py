@@ -396,11 +396,7 @@ def _follow_plan(plan: RecoveryPlan, remedy: Advice | None) -> Advice:
     )
     if (procedure := plan.procedure) is None:
         return advice
-    advice = replace(
-        advice,
-        needs_backup=True,
-        is_confirmed=not (plan.kept or procedure.loss.torn),
-    )
+    advice = replace(advice, needs_backup=True)
     if plan.changes_files:
         return replace(advice, kind=AdviceKind.FOLLOW_PLAN)
     order = procedure.start_order

@@ -173,9 +173,7 @@ def list_planned_repairs(procedure: Procedure, recoveries: Sequence[Recovery]) -
             tuple(sid for sid in order[0] if sid not in files or each.server not in order[0]),
             files=files[each.server],
             needs_backup=True,
-            further_repairs=tuple(item for item in files.items() if item[0] != each.server),
             start_order=order,
-            is_confirmed=not procedure.loss.is_choice,
             is_preventive=bool(each.faults),
         )
         for each in recoveries

@@ -49,7 +49,6 @@ def add_purge(recovery: Recovery, directory: DataDirectory, settings: Settings, 
         reason=f"{loaded.name}: autopurge would delete it at the start, and keep only later, damaged snapshots",
         last_readable=recovery.zxid,
         repair=damaged,
-        repaired_zxid=recovery.zxid or 0,
     )
 
 

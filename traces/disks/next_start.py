@@ -286,7 +286,7 @@ def _add_repair(recovery: Recovery, directory: DataDirectory, build: _Build) -> 
         removed += names
         directory = directory.without(names)
         repaired = build.predict(directory)
-    if not removed or repaired.reason or not repaired.snapshot or (zxid := repaired.zxid or 0) < needed:
+    if not removed or repaired.reason or not repaired.snapshot or (repaired.zxid or 0) < needed:
         return recovery
     older = directory.newest_valid_snapshot
     if (
@@ -297,7 +297,7 @@ def _add_repair(recovery: Recovery, directory: DataDirectory, build: _Build) -> 
         and build.loads.compare_snapshots(newest.event.zxid, older.event.zxid) != set()
     ):
         return recovery
-    return replace(recovery, repair=tuple(removed), repaired_zxid=zxid)
+    return replace(recovery, repair=tuple(removed))
 
 
 def _list_dispensable_files(recovery: Recovery, directory: DataDirectory) -> list[str]:

@@ -460,7 +460,6 @@ class _Comparator:
             rebuilt.tree.znode_count,
             rebuilt.verified_digests,
             has_discarded_tail=last_zxid not in history,
-            has_discarded_write=rebuilt.snapshot_start in history and rebuilt.snapshot_end not in history,
             # A digest is a sum of CRC-32 values.
             had_more_than_leader=inherited is not None and inherited.actual - inherited.expected >= 1 << 32,
             had_mismatch=rebuilt.has_failed_txn,

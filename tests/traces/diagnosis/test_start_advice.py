@@ -124,7 +124,7 @@ def test_a_pending_reconfiguration_is_not_resumed_with_a_changed_disk(change, tm
 def test_the_advice_of_a_recovery_loses_nothing(name, copy):
     outcome = validate(root := copy(name), "3.8.0")
     (advice,) = (each.advice for each in outcome.recoveries if each.advice)
-    assert (advice.kind, advice.server, advice.further_repairs) == (AdviceKind.MOVE_FILES_ASIDE, 3, ())
+    assert (advice.kind, advice.server) == (AdviceKind.MOVE_FILES_ASIDE, 3)
     for file in advice.files:
         (root / "s3/version-2" / file).unlink()
     assert all(each.starts for each in validate(root, "3.8.0").recoveries)
