@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -11,6 +10,7 @@ from zabcheck.reports.text.servers import format_sid
 from zabcheck.traces.event import Ballot, Sent
 from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.finding import describe_bug_name, find_consistent_prefix
+from zabcheck.traces.results.incident import to_datetime
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -43,20 +43,12 @@ def format_event_fields(event: Base, exclude: frozenset[str] = frozenset()) -> s
 
 def format_time_of_day(wall: float | None) -> str:
     """Format a timestamp as ``HH:MM:SS.mmm``. Empty if it is absent or out of range."""
-    return "" if (time := _to_datetime(wall)) is None else f"{time:%H:%M:%S}.{time.microsecond // 1000:03}"
+    return "" if (time := to_datetime(wall)) is None else f"{time:%H:%M:%S}.{time.microsecond // 1000:03}"
 
 
 def format_date(wall: float | None) -> str:
     """Format a timestamp's date. Empty if it is absent, or if the log has no dates (year 1970)."""
-    return "" if (time := _to_datetime(wall)) is None or time.year == 1970 else f"{time:%Y-%m-%d}"
-
-
-def _to_datetime(wall: float | None) -> datetime | None:
-    """Convert a timestamp to a UTC datetime, or ``None`` if it is absent or out of range."""
-    try:
-        return None if wall is None else datetime.fromtimestamp(wall, UTC)
-    except ValueError, OverflowError, OSError:
-        return None
+    return "" if (time := to_datetime(wall)) is None or time.year == 1970 else f"{time:%Y-%m-%d}"
 
 
 def _format_value(value: object) -> str:

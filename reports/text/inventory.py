@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from contextlib import suppress
-from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.traces.results.folders import Defect, is_renamed_data_folder, name_folder
+from zabcheck.traces.results.incident import to_datetime
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -69,10 +68,8 @@ def _abbreviate(znodes: Paths) -> str:
 
 
 def _format_time(milliseconds: int | None) -> str:
-    if milliseconds is not None:
-        with suppress(OverflowError):
-            return f"{datetime(1970, 1, 1, tzinfo=UTC) + timedelta(milliseconds=milliseconds):%Y-%m-%d %H:%M:%S} UTC"
-    return "time unknown"
+    time = None if milliseconds is None else to_datetime(milliseconds // 1000)
+    return f"{time:%Y-%m-%d %H:%M:%S} UTC" if time else "time unknown"
 
 
 def describe_choice(choice: Choice) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import replace
+from datetime import timedelta, timezone
 from operator import itemgetter
 from typing import TYPE_CHECKING, NamedTuple, TypeGuard
 
@@ -357,12 +358,5 @@ def _select_steps(tracker: LifecycleTracker, cause: Finding, time: float) -> tup
 
 def _format_date_and_zone(time: float | None, utc_offset: int | None) -> str:
     """Format the date of ``time`` and, if known, the UTC offset (in seconds): ``2026-11-22, UTC+01:00``."""
-    hours, minutes = divmod(abs(utc_offset or 0) // 60, 60)
-    zone_name = (
-        ""
-        if utc_offset is None
-        else f"UTC{'-' if utc_offset < 0 else '+'}{hours:02}:{minutes:02}"
-        if utc_offset
-        else "UTC"
-    )
+    zone_name = "" if utc_offset is None else timezone(timedelta(seconds=utc_offset)).tzname(None)
     return ", ".join(filter(None, (format_log_time(time).rpartition(" ")[0], zone_name)))

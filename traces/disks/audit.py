@@ -59,5 +59,5 @@ def audit_disks(
             disk.repaired or disk for sid, disk in disks.items() if (sid in apart) != (leader in apart)
         )
         older = (disk for disk in repaired if disk.snapshot and disk.last_zxid < leading.last_zxid)
-        return Audit(gaps, tuple(disk.server for disk in older if list_missed_writes(disk, leading)))
+        return Audit(gaps, tuple(disk.server for disk in older if any(list_missed_writes(disk, leading))))
     return Audit()

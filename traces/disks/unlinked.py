@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 def has_other_history(older: Disk, newer: Disk) -> bool:
     """Return whether the trees show that the newer disk does not continue the older one."""
     own, surviving = _list_creations(older, newer)
-    return not surviving <= own or bool(list_missed_writes(older, newer))
+    return not surviving <= own or any(list_missed_writes(older, newer))
 
 
 def _list_creations(older: Disk, newer: Disk) -> Iterator[set[tuple[int, int, str]]]:
@@ -30,13 +30,11 @@ def _list_creations(older: Disk, newer: Disk) -> Iterator[set[tuple[int, int, st
         yield {(stat.czxid, stat.ctime, path) for path, stat in stats.items() if 0 < stat.czxid <= last}
 
 
-def list_missed_writes(older: Disk, newer: Disk) -> list[str]:
-    """Return the znodes with a write on the older disk that the history of the newer one cannot have."""
-    return sorted(_list_missed(older, newer))
+def list_missed_writes(older: Disk, newer: Disk) -> Iterator[str]:
+    """Yield the znodes with a write on the older disk that the history of the newer one cannot have.
 
-
-def _list_missed(older: Disk, newer: Disk) -> Iterator[str]:
-    """Yield the znodes whose version has not advanced, or whose parent shows that they were not deleted."""
+    Their version has not advanced, or their parent shows that they were not deleted.
+    """
     old, new = older.read_stats(), newer.read_stats()
     last, end = older.covered_or_logged_zxid, newer.covered_or_logged_zxid
     kept = {path for path, stat in old.items() if path in new and new[path].czxid == stat.czxid}

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from itertools import combinations
+from itertools import combinations, groupby
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import Limits, Options
@@ -136,20 +136,12 @@ def _list_first_quorums(scope: RestartScope) -> Iterator[frozenset[int]]:
 
 def _join_ranges(ranges: Mapping[Txn, ZxidRange], selected: set[Txn]) -> Iterator[ZxidRange]:
     """Yield the selected ranges, and join neighbors that have the same holders."""
-    pending: ZxidRange | None = None
-    for txn, each in ranges.items():
-        if pending and (
-            txn not in selected
-            or (each.holders, each.may_be_committed) != (pending.holders, pending.may_be_committed)
-        ):
-            yield pending
-            pending = None
-        if txn in selected:
-            pending = _join(pending, each) if pending else each
-    if pending:
-        yield pending
 
+    def classify(txn: Txn) -> tuple[bool, tuple[int, ...], bool]:
+        return txn in selected, ranges[txn].holders, ranges[txn].may_be_committed
 
-def _join(one: ZxidRange, later: ZxidRange) -> ZxidRange:
-    is_exact = one.is_count_exact and later.is_count_exact
-    return replace(one, last=later.last, count=one.count + later.count, is_count_exact=is_exact)
+    for (is_selected, _, _), txns in groupby(ranges, classify):
+        if is_selected:
+            parts = [ranges[txn] for txn in txns]
+            count, is_exact = sum(each.count for each in parts), all(each.is_count_exact for each in parts)
+            yield replace(parts[0], last=parts[-1].last, count=count, is_count_exact=is_exact)
