@@ -227,29 +227,26 @@ def _respect_probes(advice: Advice, outcome: Outcome) -> Advice:
     return replace(advice, kind=AdviceKind.CHECK_LISTENER)
 
 
-def add_advice(
-    outcome: Outcome, conflict_kind: ConflictKind | None, facts: RecoveryFacts | None = None
-) -> Outcome:
+def add_advice(outcome: Outcome, conflict_kind: ConflictKind | None, facts: RecoveryFacts) -> Outcome:
     """Return the outcome with its action, which the repaired directory repeats."""
-    known = facts or RecoveryFacts()
     incident = outcome.incident and replace(outcome.incident, conflict_kind=conflict_kind)
     outcome = replace(outcome, incident=incident)
-    advice = choose_action(outcome, known, recommend_next_step(incident) if incident else None)
+    advice = choose_action(outcome, facts, recommend_next_step(incident) if incident else None)
 
     def advise(item: Disruption) -> Disruption:
         if not item.is_ongoing:
-            if known.has_event_file and item.advice.changes_server:
+            if facts.has_event_file and item.advice.changes_server:
                 return replace(item, advice=Advice(AdviceKind.VALIDATE_SERVER_FILES))
             return (
-                item if known.allows(item.advice) else replace(item, advice=Advice(AdviceKind.AVOID_RESTARTS))
+                item if facts.allows(item.advice) else replace(item, advice=Advice(AdviceKind.AVOID_RESTARTS))
             )
         if advice and advice.plan:
             return replace(item, advice=advice)
         # The repair of another server does not end this disruption.
         own = (
-            replace(known, repair=None, reset=None)
+            replace(facts, repair=None, reset=None)
             if advice and advice.server not in (None, *item.servers)
-            else known
+            else facts
         )
         action = choose_action(outcome, own, item.advice)
         return replace(item, advice=action or Advice(AdviceKind.BACK_UP_BEFORE_REPAIR))
@@ -260,21 +257,21 @@ def add_advice(
     repairs = list_planned_repairs(plan.procedure, outcome.recoveries) if plan and plan.procedure else {}
     if advice and advice.kind is AdviceKind.MOVE_FILES_ASIDE:
         repairs = {advice.server or 0: advice}
-    elif plan and known.repair and lacks_only_config(plan):
-        repairs = {known.repair.server or 0: known.repair}
+    elif plan and facts.repair and lacks_only_config(plan):
+        repairs = {facts.repair.server or 0: facts.repair}
     recoveries = tuple(replace(each, advice=repairs.get(each.server)) for each in outcome.recoveries)
     # An open choice alone says nothing against the recorded run.
     is_hold = advice is not None and advice.kind in HOLDS and advice.kind is not AdviceKind.CHOOSE_DATA
-    holds_back_servers = is_hold and not known.is_serving
+    holds_back_servers = is_hold and not facts.is_serving
     # An outage is safe, unless the search for a plan has found signs of harm that no rule reports.
-    is_safety_open = outcome.safety == "safe" and known.plan is not None and known.plan.suspects_harm
+    is_safety_open = outcome.safety == "safe" and facts.plan is not None and facts.plan.suspects_harm
     if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
     elif outcome.status is Status.HEALTHY and plan and plan.restart.is_harmful:
         outcome = outcome.add_problems(Problem(ProblemKind.START_HARMFUL))
-    if known.plan and known.plan.doubts and outcome.status is not Status.HEALTHY:
-        plan = known.plan
-    is_deferred = bool(known.plan and not plan and _must_back_up_first(outcome, known))
+    if facts.plan and facts.plan.doubts and outcome.status is not Status.HEALTHY:
+        plan = facts.plan
+    is_deferred = bool(facts.plan and not plan and _must_back_up_first(outcome, facts))
     return replace(
         outcome,
         advice=advice,
