@@ -35,7 +35,7 @@ OUTAGES = (
 
 
 def has_several_recordings(folder):
-    return len([*folder.glob("*/s1"), *folder.glob("*/zk1")]) > 1
+    return len([*folder.glob("*/s1"), *folder.glob("*/*/s1"), *folder.glob("*/zk1")]) > 1
 
 
 @pytest.fixture(scope="module")
