@@ -13,27 +13,37 @@ import ast
 import os
 import sys
 import threading
-from contextlib import contextmanager, suppress
+from collections import Counter
+from contextlib import contextmanager, nullcontext, suppress
 from functools import cached_property, lru_cache
 from importlib.machinery import PathFinder, SourceFileLoader
 from importlib.util import resolve_name
-from itertools import chain
+from itertools import chain, takewhile
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING
+from weakref import WeakKeyDictionary
 
+from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
+from zabcheck.opened_files import describe_path, observe_accesses
 from zabcheck.own_process import is_own_process
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
     from importlib.machinery import ModuleSpec
-    from types import ModuleType
+
+    from zabcheck.opened_files import Access
 
 # The import system is global, so threads take turns.
 _lock = threading.RLock()
 # The modules that a model imported from its own directories, by name, each with its file and the source at that time.
 _from_models: dict[str, list[tuple[ModuleType, Path, bytes | None]]] = {}
+# By module, the paths that it has read for a model, each with the result of `describe_path` at that time.
+_data_files: WeakKeyDictionary[ModuleType, dict[str, str]] = WeakKeyDictionary()
+# By source file, how often a module was unloaded after an edit of its code or its data files.
+_edit_counts: Counter[Path] = Counter()
 # The entries that checks have left on ``sys.path``, by identity: the program may add equal ones.
 _left_on_path: dict[int, str] = {}
 # Stands for a name that a module computes and passes to `importlib.import_module` or `__import__`.
@@ -49,9 +59,8 @@ class ModelImports:
         self._appended: list[str] = []  # by the model's code to `sys.path`
         self._known_path: list[str] = []
         self._private: dict[str, ModuleType] = {}
-        self._sources: dict[
-            str, bytes | None
-        ] = {}  # of the modules that the model reached when it was last loaded
+        # The source and the edit count of each module that the model reached when it was last loaded.
+        self._versions: dict[str, tuple[bytes | None, int]] = {}
         self._is_active = False
 
     @contextmanager
@@ -62,24 +71,28 @@ class ModelImports:
                 yield
                 return
             self._is_active = True
+            observation = observe_accesses(_record_data_file) if self._may_keep_data() else nullcontext()
             try:
-                with self._use_own_path(is_loading=is_loading), self._use_own_modules():
+                with self._use_own_path(is_loading=is_loading), self._use_own_modules(), observation:
                     yield
             finally:
                 self._is_active = False
 
     def forget_edited_modules(self) -> bool:
-        """Unload the modules of the model that changed on disk, and their importers. Return whether there are any."""
-        edited = {
-            _get_top_name(name)
+        """Unload the modules whose code or data files changed, and their importers. Return whether there are any."""
+        stale = {
+            name: file
             for name, entries in _from_models.items()
             for module, file, source in entries
-            if sys.modules.get(name) is module and source != _read_source(file)
+            if sys.modules.get(name) is module and (source != _read_source(file) or _has_stale_data(module))
         }
+        _edit_counts.update(stale.values())
+        edited = set(map(_get_top_name, stale))
         # Another model may have reloaded an edited module since, but this one still refers to the old one.
         files = {name: file for name in self._imports_by_module if (file := self._resolve(name))}
-        earlier, self._sources = self._sources, {name: _read_source(file) for name, file in files.items()}
-        changed = {name for name, source in self._sources.items() if earlier.get(name, source) != source}
+        earlier = self._versions
+        self._versions = {name: (_read_source(file), _edit_counts[file]) for name, file in files.items()}
+        changed = {name for name, version in self._versions.items() if earlier.get(name, version) != version}
         edited.update(map(_get_top_name, changed & _from_models.keys()))
         _take_modules(self._add_importers(edited))
         return bool(edited)
@@ -117,6 +130,12 @@ class ModelImports:
         if spec and spec.origin and isinstance(spec.loader, SourceFileLoader):
             spec.loader = _SourceLoader(name, spec.origin)
         return spec
+
+    def _may_keep_data(self) -> bool:
+        """Return whether a module may carry data into a later check. Observing costs a little on every `id` call."""
+        if is_own_process():  # a command loads its model once
+            return False
+        return "." in self._name or not all(map(_is_reserved, _list_imports(self._file, self._name)))
 
     @contextmanager
     def _use_own_path(self, *, is_loading: bool) -> Iterator[None]:
@@ -283,6 +302,22 @@ class _SourceLoader(SourceFileLoader):
 
     def path_stats(self, path: str) -> Mapping[str, object]:
         raise OSError(path)
+
+
+def _record_data_file(access: Access) -> None:
+    """Attribute a file to each of the model's modules on the stack, since any of them may keep its content."""
+    if not access.is_model_input:
+        return
+    for name in takewhile(lambda name: not is_shipped_module(name), access.iter_calling_modules()):
+        if isinstance(module := sys.modules.get(name), ModuleType):
+            known = _data_files.setdefault(module, {})
+            if access.path not in known:
+                known[access.path] = describe_path(access.path, with_content=True)
+
+
+def _has_stale_data(module: ModuleType) -> bool:
+    known = _data_files.get(module, {})
+    return any(describe_path(path, with_content=True) != old for path, old in known.items())
 
 
 def _get_top_name(name: str) -> str:

@@ -161,8 +161,9 @@ def test_an_input_that_changes_during_the_run_prevents_caching():
 from pathlib import Path
 from zabcheck.gate.inputs import InputRecorder
 recorder = InputRecorder(ignored=())
-Path("b0.jsonl").read_bytes()
-Path("b1.jsonl").replace("b0.jsonl")
+with recorder.record():
+    Path("b0.jsonl").read_bytes()
+    Path("b1.jsonl").replace("b0.jsonl")
 print(recorder.finish())
 """
     assert subprocess.check_output([sys.executable, "-c", script]) == b"None\n"

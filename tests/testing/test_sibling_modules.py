@@ -183,6 +183,38 @@ def test_an_edit_of_a_data_file_counts():
         assert api.check("reads.py").verdict == verdict
 
 
+READERS = {
+    "on import": "limit = int(Path('limit.txt').read_text())\nLIMIT = lambda: limit",
+    "on first use": "LIMIT = functools.cache(lambda: int(Path('limit.txt').read_text()))",
+    "by a listing": "limit = len(list(Path('parts.d').iterdir()))\nLIMIT = lambda: limit",
+}
+
+
+@pytest.mark.parametrize("reader", READERS)
+@pytest.mark.parametrize("layout", ["sibling", "indirect", "in a package", "absolute in a package"])
+def test_an_edit_of_the_data_file_of_an_imported_module_counts(layout, reader):
+    first = write(layout)["good"]
+    second = first.copy(first.with_name("second.py"))
+    Path("good", LAYOUTS[layout][1]).write_text(
+        f"import functools\nfrom pathlib import Path\n{READERS[reader]}"
+    )
+    Path("parts.d").mkdir()
+    for limit, verdict in ((2, "holds"), (3, "violated")):
+        Path("limit.txt").write_text(str(limit))
+        for number in range(limit):
+            Path("parts.d", str(number)).touch()
+        assert [api.check(path).verdict for path in (first, second)] == [verdict] * 2
+
+
+def test_a_patch_of_a_module_lasts_while_its_data_file_is_unchanged(monkeypatch):
+    path = write("sibling")["good"]
+    Path("good/limits.py").write_text(f"from pathlib import Path\n{READERS['on import']}")
+    Path("limit.txt").write_text("2")
+    assert api.check(path).verdict == "holds"
+    monkeypatch.setattr("limits.limit", 3)
+    assert api.check(path).verdict == "violated"
+
+
 @needs_core
 def test_a_model_is_saved_after_its_file_was_loaded_again():
     """A checkpoint names the classes of the model's values by their module."""

@@ -2,24 +2,21 @@
 
 from __future__ import annotations
 
-import os
 import sys
-import traceback
 from contextlib import contextmanager
-from contextvars import ContextVar
 from functools import cache
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.errors import CheckerError
 from zabcheck.checker.native_engine.persistence.cache import hash_file
+from zabcheck.opened_files import observe_accesses
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
-_on_read: ContextVar[Callable[[Path], None] | None] = ContextVar("on_read", default=None)
+    from zabcheck.opened_files import Access
 
 
 class StaleSourceError(CheckerError):
@@ -40,9 +37,8 @@ class SourceWatch:
     @contextmanager
     def record(self) -> Iterator[None]:
         """Also watch the modules that the block imports, and the files that the model opens in it."""
-        _install_audit_hook()
         try:
-            with _on_read.set(self._add_file):
+            with observe_accesses(self._add_input):
                 yield
         finally:
             self._add_new_modules()
@@ -55,6 +51,10 @@ class SourceWatch:
                     f"{file} has changed since the explorer loaded it. Restart `zabcheck explore`. "
                     "To keep your trace, append the part of this URL that starts with # to the new URL."
                 )
+
+    def _add_input(self, access: Access) -> None:
+        if access.is_model_input:
+            self._add_file(Path(access.path).absolute())
 
     def _add_file(self, file: Path) -> None:
         if file not in self._digests:
@@ -78,31 +78,6 @@ class SourceWatch:
         for value in list(attributes.values()):
             if type(value) is ModuleType and sys.modules.get(value.__name__) is not value:
                 self._add_module(value)
-
-
-@cache  # a hook cannot be removed
-def _install_audit_hook() -> None:
-    sys.addaudithook(_audit)
-
-
-def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if event != "open" or (on_read := _on_read.get()) is None:
-        return
-    name, _, flags = arguments
-    if isinstance(name, int) or flags & os.O_ACCMODE != os.O_RDONLY or not _is_called_by_model():
-        return
-    file = Path(os.fsdecode(name)).absolute()
-    if file.suffix != ".pyc":  # bytecode comes and goes
-        on_read(file)
-
-
-def _is_called_by_model() -> bool:
-    """Return whether the nearest caller of the audit hook outside the standard library is not zabcheck."""
-    for frame, _ in traceback.walk_stack(sys._getframe(2)):  # noqa: SLF001 - documented
-        module = frame.f_globals.get("__name__", "")
-        if module.partition(".")[0] not in sys.stdlib_module_names:
-            return not is_shipped_module(module)
-    return False
 
 
 def _read_digest(file: Path) -> str | None:

@@ -5,35 +5,23 @@ from __future__ import annotations
 import os
 import stat
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
-from zabcheck.checker.native_engine.persistence.cache import hash_file
+from zabcheck.opened_files import describe_path, observe_accesses
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
+
+    from zabcheck.opened_files import Access
 
 # A path, whether its content was read, and the result of `describe_path`.
 Input = tuple[str, bool, str]
 
 # Used for memory limits and output. A run that reaches a limit is never cached.
 SYSTEM_PATHS = ("/proc", "/sys", "/dev/fd", "/dev/null")
-
-
-def describe_path(name: str, *, with_content: bool) -> str:
-    """Describe a path's link target and file type, and optionally its content or directory listing."""
-    path = Path(name)
-    try:
-        mode = path.stat().st_mode
-        parts: list[object] = [stat.S_IFMT(mode), path.is_symlink() and os.path.realpath(path)]
-        if with_content and stat.S_ISDIR(mode):
-            parts += sorted(child.name for child in path.iterdir())
-        elif with_content and stat.S_ISREG(mode):
-            parts.append(hash_file(path))
-    except OSError as error:
-        return f"errno {error.errno}"
-    return ascii(parts)
 
 
 def are_unchanged(inputs: Iterable[Input], folder: Path) -> bool:
@@ -51,25 +39,26 @@ def _is_kernel_file(path: Path) -> bool:
 
 
 class InputRecorder:
-    """Observes every path that this process opens, lists or tests for existence, except below ``ignored``.
-
-    An audit hook cannot be removed, so the recorder is meant for a process that runs one check.
-    """
+    """Records every path that this process opens, lists or tests for existence, except below ``ignored``."""
 
     def __init__(self, ignored: Iterable[str]) -> None:
         self._ignored = tuple(f"{folder}/" for folder in (*ignored, *SYSTEM_PATHS))
         self._first_status: dict[tuple[str, bool], tuple[int, ...]] = {}
         self._stat = os.stat
-        self._is_recording = True
-        sys.addaudithook(self._audit)
-        os.stat = self._observe_stat  # stat raises no audit event
 
-    def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
-        if event in ("open", "os.listdir", "os.scandir"):
-            # Imports read bytecode caches, which come and go; `finish` adds the source files instead.
-            caller = sys._getframe(1).f_code.co_filename  # noqa: SLF001 - documented
-            if not caller.startswith("<frozen importlib"):
-                self._record(arguments[0], with_content=True)
+    @contextmanager
+    def record(self) -> Iterator[None]:
+        os.stat = self._observe_stat  # stat raises no audit event
+        try:
+            with observe_accesses(self._observe_access):
+                yield
+        finally:
+            os.stat = self._stat
+
+    def _observe_access(self, access: Access) -> None:
+        # Imports read bytecode caches, which come and go; `finish` adds the source files instead.
+        if not access.is_import:
+            self._record(access.path, with_content=True)
 
     def _observe_stat(self, path: Any, **options: Any) -> os.stat_result:
         self._record(path, with_content=False)
@@ -77,7 +66,7 @@ class InputRecorder:
 
     def _record(self, path: Any, *, with_content: bool) -> None:
         """Remember the status of ``path`` at its first use, so that `finish` can detect later changes."""
-        if self._is_recording and not isinstance(path, int):
+        if not isinstance(path, int):
             name = os.fsdecode(path or ".")
             if "\0" not in name and not f"{name}/".startswith(self._ignored):
                 self._first_status.setdefault(
@@ -99,7 +88,6 @@ class InputRecorder:
             is_in_key = is_shipped_module(name) or name.partition(".")[0] in sys.stdlib_module_names
             if not is_in_key and (file := getattr(module, "__file__", None)):
                 self._record(file, with_content=True)
-        self._is_recording = False
         inputs = []
         for (name, read), status in self._first_status.items():
             inputs.append((name, read, describe_path(name, with_content=read)))
