@@ -19,8 +19,6 @@ if TYPE_CHECKING:
 
 README_NAME, PAGE_NAME, DIAGRAM_NAME, EVENTS_NAME = "README.txt", "page.html", "picture.svg", "events.jsonl"
 INDEX_NAME = "index.html"
-# Separates the README's description of the failure from its list of files.
-FILE_LIST_HEADING = "\n\nFiles in this directory:\n"
 _FILE_DESCRIPTIONS = {
     PAGE_NAME: "the HTML report",
     DIAGRAM_NAME: "the diagram, for attaching to a ticket",
@@ -45,18 +43,23 @@ def describe_files(names: Container[str], folder: Path, model_file: str, working
         for name, text in _FILE_DESCRIPTIONS.items()
         if name in names
     )
-    return FILE_LIST_HEADING + "".join(lines)
+    return "\n\nFiles in this directory:\n" + "".join(lines)
 
 
 def build_evidence_files(
-    suites: Sequence[Suite], page: ReportPage, data_files: Mapping[str, bytes], folder: Path
+    suites: Sequence[Suite], page: ReportPage, data_files: Mapping[str, bytes], folder: Path | None
 ) -> dict[str, bytes]:
-    """Return the contents of an evidence directory by file name. ``data_files`` holds the trace or the recording."""
+    """Return the contents of an evidence directory by file name. ``data_files`` holds the trace or the recording.
+
+    The README's list of files depends on ``folder``. Without one, it is left to the gate, which moves the files.
+    """
     files = {PAGE_NAME: render_page(page)}
     if page.diagram:
         files[DIAGRAM_NAME] = EXPORTERS[".svg"](page.diagram).encode("utf-8", "replace")
     files |= data_files
-    model_file = next((suite.subject for suite in suites if ".py" in suite.subject), "")
-    readme = describe_problems(*suites) + describe_files(files, folder, model_file, Path())
+    readme = describe_problems(*suites)
+    if folder:
+        model_file = next((suite.subject for suite in suites if ".py" in suite.subject), "")
+        readme += describe_files(files, folder, model_file, Path())
     commands = [command for suite in suites for case in suite.cases for command in case.commands]
     return {README_NAME: sanitize_details(readme, commands).encode(), **files}

@@ -222,7 +222,7 @@ class ReportWriter:
             self.save(self._html, html(page))
         if page and self._evidence and any(map(_needs_evidence, suites)):
             with continue_on_error():
-                folder = Path(self._evidence.name)
+                folder = Path(self._evidence.name) if gate_messages.get() is None else None
                 files = _build_evidence_files(document, suites, _link_to_gate(page), events, folder)
                 write_folder(self._evidence, files)
                 self.written_paths.append(self._evidence.name)
@@ -293,7 +293,7 @@ def _build_evidence_files(
     suites: Sequence[Suite],
     page: ReportPage,
     events: Callable[[], Iterable[Base]],
-    folder: Path,
+    folder: Path | None,
 ) -> dict[str, bytes]:
     """Return the files of ``--evidence`` by name: the reports, plus the model trace or the recording's events."""
     from zabcheck.reports.artifacts import build_evidence_files

@@ -16,14 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.scope import format_flags
 from zabcheck.model_loader import is_model_path
-from zabcheck.reports.artifacts import (
-    DIAGRAM_NAME,
-    FILE_LIST_HEADING,
-    INDEX_NAME,
-    PAGE_NAME,
-    README_NAME,
-    describe_files,
-)
+from zabcheck.reports.artifacts import DIAGRAM_NAME, INDEX_NAME, PAGE_NAME, README_NAME, describe_files
 from zabcheck.reports.ci_formats.source_location import Location
 from zabcheck.reports.ci_formats.suite import Case, Suite, join_paragraphs, list_warnings
 from zabcheck.reports.commands.gate import GateEntry, decide_gate_verdict
@@ -117,7 +110,7 @@ class GateReport:
                 folder = self._get_check_directory(number)
                 readme = join_paragraphs(
                     [self._append_commands(comparison, check, result)],
-                    [self._relocate_readme(check, result, folder)],
+                    [self._complete_readme(check, result, folder)],
                 )
                 files = {**result.evidence, README_NAME: sanitize_text(readme.rstrip(), len(readme)) + "\n"}
                 yield from ((f"{folder.name}/{file}", text.encode()) for file, text in files.items())
@@ -125,13 +118,13 @@ class GateReport:
             verdict = decide_gate_verdict(Counter(result.status for _, result in self._results))
             yield INDEX_NAME, render_index_page(self.suite.name, verdict, list(self._iter_index_entries()))
 
-    def _relocate_readme(self, check: GateCheck, result: GateResult, folder: Path) -> str:
-        """Return the README that a check wrote in a temporary folder, with commands that work in ``folder``."""
+    def _complete_readme(self, check: GateCheck, result: GateResult, folder: Path) -> str:
+        """Return the README that a check wrote, with the list of its files in ``folder``."""
         if README_NAME not in result.evidence:
             return ""
-        problems = result.evidence[README_NAME].rsplit(FILE_LIST_HEADING, 1)[0]
         model_file = next(filter(is_model_path, check.command[1:2]), "")
-        return problems + describe_files(result.evidence, folder, model_file, self._path.parent)
+        files = describe_files(result.evidence, folder, model_file, self._path.parent)
+        return result.evidence[README_NAME] + files
 
     def _iter_index_entries(self) -> Iterator[IndexEntry]:
         for number, (case, (check, result)) in enumerate(
