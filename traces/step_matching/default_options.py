@@ -41,8 +41,12 @@ EXTRA_STATES, EXTRA_SECONDS, SECONDS_PER_ENTRY = 1000, 10.0, 0.002
 
 def blame_defaults(validation: LogValidation) -> str:
     """If unset options keep the trace from matching, set `doubt` and return their flags. At a limit, set `stop`."""
-    is_run_of_model = validation.log.header or validation.log.is_event_file  # whose header gives its options
-    if validation.stop or validation.is_matched or is_run_of_model or _is_forced(validation):
+    if (
+        validation.stop
+        or validation.is_matched
+        or not read_assumed_defaults(validation)
+        or _is_forced(validation)
+    ):
         return ""
     try:
         changes, best = _Trials(validation).find_best()
@@ -61,6 +65,13 @@ def blame_defaults(validation: LogValidation) -> str:
     validation.doubt = f"the trace needs {format_instance(step)}, and does not fit the default of {flags}"
     validation.remedy = f"pass the values that apply to the service; {result} with `{format_flags(changes)}`"
     return flags
+
+
+def read_assumed_defaults(validation: LogValidation) -> dict[str, Any]:
+    """Return the values of the options that neither the caller nor the trace has set."""
+    if validation.log.header or validation.log.is_event_file:  # a run of the model gives its options
+        return {}
+    return {option.name: getattr(validation.query.scope, option.name) for option in _list_unset(validation)}
 
 
 def name_limiting_options(validation: LogValidation, error: OutsideDomainError) -> UsageError:

@@ -418,6 +418,20 @@ def test_an_option_of_an_effect_or_a_property_excuses_nothing():
     assert validate([call("add")] * 3, model=model).violates("small")
 
 
+@pytest.mark.parametrize(
+    ("scope", "assumed"),
+    [({}, ["--voters 7 --batch 2 --mode strict"]), ({"batch": 2, "mode": "lax"}, ["--voters 7"])],
+)
+def test_a_violation_names_the_defaults_that_it_assumes(scope, assumed):
+    def validate_quorum(**values):
+        outcome = validate_commit(lambda s: s.count == s.left, 23, **values)
+        return outcome.verdict, re.findall(r"`(--.*?)`", " ".join(outcome.remarks))
+
+    assert validate_quorum(**scope) == ("violates", assumed)  # no trial has 44 or 45 voters
+    assert validate_quorum(voters=45) == ("conforms", [])
+    assert validate_quorum(voters=7, batch=2, mode="strict") == ("violates", [])
+
+
 def test_names_the_option_that_limits_a_domain():
     model = build_counter(lambda s: require(False))
     model.transition(name="put", over=lambda scope: range(scope.budget))(lambda s, n: setattr(s, "count", n))
