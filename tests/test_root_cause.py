@@ -13,6 +13,7 @@ from zabcheck.checker import KnownBug, Model, choose, ignored, narrate, require
 from zabcheck.checker.dsl.model import ViolationContext
 from zabcheck.cli.main import main
 from zabcheck.model import zookeeper
+from zabcheck.model.zookeeper.catalog.switches import Sync
 from zabcheck.reports.commands.check_suite import build_check_suite
 
 
@@ -51,6 +52,17 @@ def test_known_bug_has_root_cause_reason(bug: str, golden) -> None:
     assert trace is not None
     assert trace.followed is not None
     golden(f"reason: {trace.followed.reason}\nfinal status: {trace.followed.moments[-1].status}")
+
+
+@pytest.mark.slow
+def test_an_ack_before_the_epoch_blames_the_epoch() -> None:
+    """The history is on disk in that step."""
+    early_ack = (Sync.SNAPSHOT, Sync.LOG_COMMITTED, Sync.ACK_NEWLEADER, Sync.EPOCH)
+    scope = zookeeper.Scope(release="fixed", servers=2, storage="fine", changed=(("newleader", early_ack),))
+    trace = zabcheck.check("zookeeper", scope, zabcheck.Options(("DurableReply",))).counterexample
+    assert trace is not None
+    assert trace.followed is not None
+    assert trace.followed.reason == "server 1 acknowledges NEWLEADER before currentEpoch 2 is on its disk"
 
 
 @pytest.mark.slow

@@ -200,8 +200,9 @@ def enter_epoch(step: TransitionBuilder, n: Term, e: Term) -> None:
 def acknowledge_newleader(step: TransitionBuilder, n: Term, e: Term) -> None:
     """A follower that has written log and currentEpoch acknowledges NEWLEADER, and thereby its whole log."""
     require_accepted_epoch(step, n, e)
-    step.require("the log was written", written(n, e))
+    # A refinement reports the first false guard, and marks the log as written only together with currentEpoch.
     step.require("currentEpoch was written", entered(n, e))
+    step.require("the log was written", written(n, e))
     step.insert(adopted, n, e)
     step.assign(acked, n, e, t, value=acked(n, e, t) | log(n, t))
 
