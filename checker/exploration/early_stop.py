@@ -151,7 +151,7 @@ def build_partial_result(
     dropped = [name for name in list_traced_hits(problem, stats) if name not in rebuilt]
     hits = {name: hit for name, hit in stats.hits.items() if name not in dropped}
     stopped = replace(stats, hits=hits, undecided_run=None, stop_reason=stats.stop_reason or reason)
-    return warn_of_dropped_traces(build_result(problem, stopped), dropped)
+    return warn_of_dropped_traces(build_result(problem, stopped), dropped, problem.options.witness)
 
 
 def list_traced_hits(problem: Problem, stats: SearchStats) -> list[str]:
@@ -160,12 +160,15 @@ def list_traced_hits(problem: Problem, stats: SearchStats) -> list[str]:
     return [name for name in stats.hits if name == witness or properties[name].kind is not PropertyKind.GOAL]
 
 
-def warn_of_dropped_traces(result: CheckResult, dropped: list[str]) -> CheckResult:
+def warn_of_dropped_traces(result: CheckResult, dropped: list[str], witness: str | None) -> CheckResult:
     """Return ``result`` with a first warning that names the properties whose traces it lacks."""
     if not dropped:
         return result
     text = f"the search found a trace for {abbreviate_names(dropped)}, but stopped before rebuilding it"
     warning = Remark(RemarkKind.WARNING, text)
     return replace(
-        result, remarks=(str(warning), *result.remarks), typed_remarks=(warning, *result.typed_remarks)
+        result,
+        remarks=(str(warning), *result.remarks),
+        typed_remarks=(warning, *result.typed_remarks),
+        suspected=tuple(name for name in dropped if name != witness),
     )

@@ -174,7 +174,10 @@ def _describe_range(steps: Sequence[Step], lifecycle: Lifecycle, first: int, las
         for lane, old, new in zip(lifecycle.lanes, before.standings, after.standings, strict=True)
         if old.down and not new.down
     ]
-    return "; ".join((*restarts, change or f"until {words}"))
+    if change:
+        return "; ".join((*restarts, change))
+    earlier = (restart for restart in restarts if not words.startswith(restart))
+    return "; ".join((*earlier, f"after {format_count(last - first, 'other step')}, {words}"))
 
 
 def _find_event(lifecycle: Lifecycle, number: int) -> LifecycleEvent:

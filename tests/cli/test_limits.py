@@ -23,6 +23,7 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, request_stop
 from zabcheck.checker.run import run_search
 from zabcheck.cli import commands
 from zabcheck.cli.exit_status import suggest_memory_remedy
+from zabcheck.reports.commands.check_summary import describe_verdict
 from zabcheck.traces.ingest.opening import open_recording
 from zabcheck.traces.results.status import Status
 from zabcheck.traces.rule_engine import Validator
@@ -157,6 +158,8 @@ def test_names_a_violation_whose_trace_was_not_rebuilt(model_file, monkeypatch):
     result = api.check(model_file(COUNTER + SMALL), engine="native")
     assert (result.verdict, result.distinct_states) == ("incomplete", 3)
     assert "small" in result.remarks[0]
+    assert result.suspected == ("small",)
+    assert describe_verdict(result).endswith(": small may be violated, but the search was interrupted")
 
 
 @pytest.mark.slow
@@ -166,6 +169,8 @@ def test_names_a_violation_even_if_the_partial_result_overruns_too(model_file, m
     result = api.check(model_file(COUNTER + SMALL))
     assert result.verdict == "incomplete"
     assert "small" in result.remarks[0]
+    assert result.suspected == ("small",)
+    assert describe_verdict(result).endswith(": small may be violated, but the search was interrupted")
 
 
 @pytest.mark.slow

@@ -45,7 +45,7 @@ def test_every_result_field_is_serialized(samples: Any) -> None:
     # These are serialized as the text in "reason", "notes", "remarks" and "assumptions", and as "property_labels".
     as_text = {"stop_reason", "search_notes", "typed_remarks", "labels", "copy_warning"}
     as_text |= {"exemptions"}  # in "not_covered"
-    as_text |= {"doubts", "discarded_failures"}  # in "reason", "remedy" and "remarks"
+    as_text |= {"doubts", "discarded_failures", "suspected"}  # in "reason", "remedy" and "remarks"
     # Outcomes are a model's own Python values.
     assert omitted == as_text | {"outcomes", "is_exhaustive"}
 

@@ -262,6 +262,7 @@ def test_a_limit_that_stops_the_unreduced_search_keeps_the_finding():
     )
     assert (result.verdict, result.counterexample) == ("incomplete", None)
     assert result.remarks[-1].startswith("SameZxid is violated in the reduced model")
+    assert result.suspected == ("SameZxid",)
 
 
 @pytest.mark.parametrize("liveness", [True, False])

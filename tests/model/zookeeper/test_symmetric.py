@@ -123,6 +123,7 @@ def test_an_unfinished_fallback_is_inconclusive():
     result = compose(SMALL, NEEDS_ELIGIBILITY, properties=("P1s",), limits=Limits(depth=found.depth + 1))
     assert (list_verdicts(result), result.counterexample) == (["holds", "incomplete"], None)
     assert any("is violated if any server may lead" in remark for remark in result.remarks)
+    assert result.suspected == ("P1s",)
 
 
 @pytest.mark.parametrize(

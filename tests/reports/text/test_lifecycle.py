@@ -8,14 +8,29 @@ import msgspec
 import pytest
 
 from tests.reports.courses import HELD_TWICE, LOST, leads
-from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing
+from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing, Step
 from zabcheck.reports.json_keys import LIFECYCLE, serialize
 from zabcheck.reports.result_reader import StoredTrace
 from zabcheck.reports.text.lifecycle import format_lifecycle, format_subject
+from zabcheck.reports.text.trace_table import format_trace_table
 
 
 def test_formats_lost_transaction(golden) -> None:
     golden("\n".join(format_lifecycle(LOST, 80)))
+
+
+@pytest.mark.parametrize(
+    ("last", "row"),
+    [
+        ("server 1 restarts", "after 1 other step, server 1 restarts"),
+        ("server 1 votes", "server 1 restarts; after 1 other step, server 1 votes"),
+    ],
+)
+def test_a_range_of_minor_steps_is_a_sentence(last: str, row: str) -> None:
+    steps = [Step("step", {}, (), story=story) for story in ("something happens", last)]
+    events = (LifecycleEvent(0, "", (Standing("", down=True),)), LifecycleEvent(2, last, (Standing(""),)))
+    lines = format_trace_table(steps, Lifecycle("lock", ("1",), events), 100, "Counterexample")
+    assert lines[-1].strip(" -") == f"1-2  {row}"
 
 
 def test_names_both_lock_holders(golden) -> None:
