@@ -56,9 +56,6 @@ class Variable(Term):
     def sort(self) -> Sort:
         return self.of
 
-    def __str__(self) -> str:
-        return self.name
-
 
 @dataclass(frozen=True)
 class Function:
@@ -84,9 +81,6 @@ class Apply(Term):
     @property
     def sort(self) -> Sort:
         return self.function.sort
-
-    def __str__(self) -> str:
-        return format_application(self.function.name, self.arguments)
 
 
 @dataclass(frozen=True)
@@ -120,9 +114,6 @@ class Relation:
         check_sorts(self.name, self.domain, arguments)
         return Atom(self, arguments)
 
-    def __str__(self) -> str:
-        return self.name
-
 
 @dataclass(frozen=True)
 class Atom(Formula):
@@ -130,9 +121,6 @@ class Atom(Formula):
 
     relation: Relation
     arguments: tuple[Term, ...]
-
-    def __str__(self) -> str:
-        return format_application(self.relation.name, self.arguments)
 
 
 @dataclass(frozen=True)
@@ -142,9 +130,6 @@ class Equal(Formula):
     left: Term
     right: Term
 
-    def __str__(self) -> str:
-        return f"{self.left} = {self.right}"
-
 
 @dataclass(frozen=True)
 class AtMost(Formula):
@@ -153,18 +138,12 @@ class AtMost(Formula):
     left: Term
     right: Term
 
-    def __str__(self) -> str:
-        return f"{self.left} ≤ {self.right}"
-
 
 @dataclass(frozen=True)
 class Not(Formula):
     """A negation."""
 
     body: Formula
-
-    def __str__(self) -> str:
-        return f"¬{format_operand(self.body)}"
 
 
 @dataclass(frozen=True)
@@ -173,18 +152,12 @@ class And(Formula):
 
     parts: tuple[Formula, ...]
 
-    def __str__(self) -> str:
-        return " ∧ ".join(map(format_operand, self.parts)) or "true"
-
 
 @dataclass(frozen=True)
 class Or(Formula):
     """A disjunction; the empty one is false."""
 
     parts: tuple[Formula, ...]
-
-    def __str__(self) -> str:
-        return " ∨ ".join(map(format_operand, self.parts)) or "false"
 
 
 @dataclass(frozen=True)
@@ -194,9 +167,6 @@ class Implies(Formula):
     premise: Formula
     conclusion: Formula
 
-    def __str__(self) -> str:
-        return f"{format_operand(self.premise)} → {format_operand(self.conclusion)}"
-
 
 @dataclass(frozen=True)
 class Iff(Formula):
@@ -204,9 +174,6 @@ class Iff(Formula):
 
     left: Formula
     right: Formula
-
-    def __str__(self) -> str:
-        return f"{format_operand(self.left)} ↔ {format_operand(self.right)}"
 
 
 @dataclass(frozen=True)
@@ -217,9 +184,6 @@ class Quantified(Formula):
     variables: tuple[Variable, ...]
     body: Formula
 
-    def __str__(self) -> str:
-        return f"{'∀' if self.universal else '∃'}{', '.join(map(str, self.variables))}: {self.body}"
-
 
 TRUE, FALSE = And(()), Or(())
 
@@ -227,17 +191,6 @@ TRUE, FALSE = And(()), Or(())
 def flatten(kind: type[And | Or], formula: Formula) -> tuple[Formula, ...]:
     """Return the operands of ``formula`` if it is of the connective ``kind``, otherwise the formula alone."""
     return formula.parts if isinstance(formula, kind) else (formula,)
-
-
-def format_application(name: str, arguments: tuple[Term, ...]) -> str:
-    """Return ``name(a, b)``, or only the name if there are no arguments."""
-    return f"{name}({', '.join(map(str, arguments))})" if arguments else name
-
-
-def format_operand(formula: Formula) -> str:
-    """Format a subformula, in parentheses unless it is an atom, a negation or a constant."""
-    simple = isinstance(formula, (Atom, Not)) or formula in (TRUE, FALSE)
-    return str(formula) if simple else f"({formula})"
 
 
 def check_sorts(name: str, domain: tuple[Sort, ...], arguments: tuple[Term, ...]) -> None:
