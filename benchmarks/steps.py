@@ -9,19 +9,24 @@ including those that reached the time limit.
 from __future__ import annotations
 
 import argparse
+import sys
 from collections import Counter
+from pathlib import Path
 from random import Random
 from tempfile import NamedTemporaryFile
 from typing import TYPE_CHECKING, Any
 
+sys.path.insert(0, str(Path(__file__).parents[1]))
+
 import zabcheck
+from tests.traces.step_matching.hidden_steps import hide_steps
 from zabcheck.checker import Limits, Model
 from zabcheck.model.zab import Scope as ZabScope
 from zabcheck.model.zab import model as zab
 from zabcheck.model.zookeeper import Scope, model
 from zabcheck.traces import jsonl
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
-from zabcheck.traces.step_matching.recorder import hide_steps, record_walk
+from zabcheck.traces.step_matching.recorder import record_walk
 
 if TYPE_CHECKING:
     from collections.abc import Callable

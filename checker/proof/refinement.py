@@ -18,7 +18,6 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import starmap
-from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from zabcheck.checker.counterexample.builder import add_lifecycle, build_trace, replay_path
@@ -85,14 +84,6 @@ def check_refinement(
     """
     checker = _RefinementChecker(problem, theory, refinement, edges)
     return checker.run(checker.search_breadth_first)
-
-
-def check_refinement_randomly(
-    problem: Problem, theory: Theory, refinement: Refinement, edges: int
-) -> RefinementResult:
-    """Check ``edges`` steps of random walks, which reach deep states sooner but can never establish refinement."""
-    checker = _RefinementChecker(problem, theory, refinement, edges)
-    return checker.run(lambda: checker.walk_randomly(Random(0)))
 
 
 def check_refinement_of_run(
@@ -263,22 +254,6 @@ class _RefinementChecker:
                 if self._edge_count >= self._next_poll:
                     self._poll()
         return None
-
-    def walk_randomly(self, random: Random) -> _FailingPath:
-        """Take random walks from an initial to a terminal state, until a violation or a limit."""
-        while True:
-            root = random.choice(self._problem.evaluator.initial)
-            (model, theory), path = self._map_root(root), []
-            while options := list(
-                zip(self._model_states.list_steps(model), self._expand(model), strict=True)
-            ):
-                step, edge = random.choice(options)
-                path.append(step)
-                outcome = self._check_step(edge, theory)
-                if isinstance(outcome, tuple):
-                    return _FailingPath(root, tuple(path), outcome)
-                model, theory = edge.target, outcome
-                self._poll()
 
     def check_run(self, root: State, path: Sequence[PathStep]) -> _FailingPath | StopReason:
         """Check each step of one model run."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from tests.model.abstract.traces import build_problem, refine_counterexample
-from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
+from tests.model.abstract.traces import build_problem, refine_counterexample, refine_random_walks
+from zabcheck.checker.proof.refinement import check_refinement
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zab_refinement import ZabRefinement
 from zabcheck.model.zab import Scope, model
@@ -30,7 +30,7 @@ def test_reaching_the_step_limit_is_incomplete(golden) -> None:
 @pytest.mark.slow
 def test_random_walks_refine_and_cover_the_main_steps() -> None:
     scope = Scope(servers=3, timeouts=3, transactions=2, epochs=3, restarts=2)
-    result = check_refinement_randomly(build_problem(model, scope), THEORY, ZabRefinement(), 3000)
+    result = refine_random_walks(build_problem(model, scope), 3000)
     assert result.misstep is None
     assert set(result.taken) >= {"promise", "newleader", "commit", "deliver", "crash"}
 

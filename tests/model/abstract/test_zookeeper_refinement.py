@@ -6,10 +6,15 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from tests.model.abstract.traces import build_problem, refine_counterexample, refine_script
+from tests.model.abstract.traces import (
+    build_problem,
+    refine_counterexample,
+    refine_random_walks,
+    refine_script,
+)
 from zabcheck.checker import Options
 from zabcheck.checker.exploration.query import build_query
-from zabcheck.checker.proof.refinement import check_refinement, check_refinement_randomly
+from zabcheck.checker.proof.refinement import check_refinement
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.zookeeper_refinement import ZooKeeperRefinement
 from zabcheck.model.zookeeper import Scope, model
@@ -40,7 +45,7 @@ def test_every_step_of_two_servers_refines() -> None:
 
 def test_random_walks_with_an_observer_refine() -> None:
     scope = build_fixed_scope(transactions=2, crashes=2, timeouts=2, partitions=1, observers=1)
-    result = check_refinement_randomly(build_problem(model, scope), THEORY, ZooKeeperRefinement(), 1500)
+    result = refine_random_walks(build_problem(model, scope), 1500)
     assert result.misstep is None
     assert result.edges == 1500
 

@@ -1,13 +1,14 @@
-"""Helpers that check refinement along one trace."""
+"""Helpers that check refinement along one trace, or along random walks."""
 
 from __future__ import annotations
 
+from random import Random
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import LIVENESS_KINDS, PropertyKind
 from zabcheck.checker.evaluation.evaluator import PathStep
 from zabcheck.checker.exploration.problem import Options, Problem
-from zabcheck.checker.proof.refinement import check_refinement_of_run
+from zabcheck.checker.proof.refinement import _FailingPath, _RefinementChecker, check_refinement_of_run
 from zabcheck.checker.run import run_search
 from zabcheck.model.abstract import THEORY
 from zabcheck.model.abstract.refinements import REFINEMENTS
@@ -49,3 +50,27 @@ def refine_script(problem: Problem, steps: Iterable[str]) -> RefinementResult:
     return check_refinement_of_run(
         problem, THEORY, REFINEMENTS[problem.model.base.name], problem.evaluator.initial[0], path
     )
+
+
+class _RandomWalker(_RefinementChecker):
+    def walk_randomly(self, random: Random) -> _FailingPath:
+        """Take random walks from an initial to a terminal state, until a violation or a limit."""
+        while True:
+            root = random.choice(self._problem.evaluator.initial)
+            (model, theory), path = self._map_root(root), []
+            while options := list(
+                zip(self._model_states.list_steps(model), self._expand(model), strict=True)
+            ):
+                step, edge = random.choice(options)
+                path.append(step)
+                outcome = self._check_step(edge, theory)
+                if isinstance(outcome, tuple):
+                    return _FailingPath(root, tuple(path), outcome)
+                model, theory = edge.target, outcome
+                self._poll()
+
+
+def refine_random_walks(problem: Problem, edges: int) -> RefinementResult:
+    """Check ``edges`` steps of random walks, which reach deep states sooner but can never establish refinement."""
+    walker = _RandomWalker(problem, THEORY, REFINEMENTS[problem.model.base.name], edges)
+    return walker.run(lambda: walker.walk_randomly(Random(0)))

@@ -9,9 +9,15 @@ import pytest
 from zabcheck.checker import Options, check
 from zabcheck.checker.dsl.scope import list_options
 from zabcheck.model.zookeeper import Scope, model
-from zabcheck.model.zookeeper.random_options import NOT_DRAWN, NOT_VARIED, draw_options
+from zabcheck.model.zookeeper.random_options import NOT_VARIED, draw_options
 
 pytestmark = pytest.mark.slow
+
+# By option and choice: why no walk draws it.
+NOT_DRAWN = {
+    ("election", "abstract"): "it is for safety only, and walks can afford the vote-by-vote election",
+    ("start", "serving"): "a cold start reaches the same states",
+}
 
 
 def collect_values():
