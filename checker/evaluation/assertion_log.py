@@ -16,7 +16,7 @@ from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator
+    from collections.abc import Iterable, Iterator
 
     from zabcheck.checker.evaluation.selection import Selection
 
@@ -33,11 +33,6 @@ def explain_discarded(failures: Iterable[tuple[str, str]]) -> Iterator[StopReaso
             detail=f"the assertion {name} fails in {transition}, where a later guard disables the step",
             remedy=f"in {transition}, move the guard above the assertion",
         )
-
-
-def describe_discarded(failures: Iterable[tuple[str, str]], violated: Container[str] = ()) -> list[str]:
-    """Return a warning on each of `AssertionLog.discarded` whose assertion is not ``violated`` anyway."""
-    return [each.with_remedy for each in explain_discarded(failures) if each.properties[0] not in violated]
 
 
 class AssertionLog:

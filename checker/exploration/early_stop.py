@@ -46,10 +46,9 @@ def build_unstarted_result(
 
 
 def build_empty_result(
-    model: str, options: Options | None, engine: str | None, reason: StopReason, seconds: float
+    model: str, options: Options, engine: str | None, reason: StopReason, seconds: float
 ) -> CheckResult:
     """Return the result of a check that stopped before its first state."""
-    options = options or Options()
     return CheckResult(
         model=model,
         scope={},

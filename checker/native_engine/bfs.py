@@ -395,10 +395,7 @@ class NativeSearch:
 
     def _rank_hit(self, depth: int, ids: StateIds) -> tuple[int, int]:
         """Return the sort key of a hit; the hit with the least key is reported."""
-        return depth, self._fingerprint(ids)
-
-    def _fingerprint(self, ids: StateIds) -> int:
-        return self.builder.fingerprint(ids)
+        return depth, self.builder.fingerprint(ids)
 
     def _deactivate_decided(self) -> None:
         """Stop evaluating the properties that a completed level has decided."""
@@ -612,4 +609,4 @@ class NativeSearch:
     def _build_hit(self, name: str) -> PropertyHit:
         """Return the hit of a property, with a callback that rebuilds the path on demand."""
         depth, ids = self.hits[name]
-        return PropertyHit(depth, self._fingerprint(ids), lambda: self.rebuild_path(depth, ids))
+        return PropertyHit(depth, self.builder.fingerprint(ids), lambda: self.rebuild_path(depth, ids))

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.dsl.declarations import PropertyKind
 from zabcheck.checker.dsl.model import DEADLOCK, has_user_code
 from zabcheck.checker.errors import UsageError
-from zabcheck.checker.evaluation.assertion_log import describe_discarded
+from zabcheck.checker.evaluation.assertion_log import explain_discarded
 from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.evaluation.sharing import track_sharing
 from zabcheck.checker.exploration.pass_rule import UNDECLARED_END
@@ -80,7 +80,8 @@ def state_machine(
         for instance in instances:
             list(stepper.evaluator.successors(state, instance))
         is_undeclared_end = not declares_ends and stepper.get_status(state, DEADLOCK).violated
-        return [*describe_discarded(discarded), *([UNDECLARED_END.with_remedy] if is_undeclared_end else [])]
+        doubts = [*explain_discarded(discarded), *([UNDECLARED_END] if is_undeclared_end else [])]
+        return [doubt.with_remedy for doubt in doubts]
 
     @lru_cache(_STATE_CACHE_SIZE)
     def group_successors(state: State) -> dict[Instance, dict[str, State]]:

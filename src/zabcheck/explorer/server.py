@@ -45,9 +45,6 @@ class PageServer(ThreadingHTTPServer):
         OSError: the port cannot be used.
     """
 
-    daemon_threads = True
-    block_on_close = False
-
     def __init__(self, endpoints: Endpoints, port: int) -> None:
         self.endpoints = endpoints
         self.files = load_page_files(endpoints.page)
