@@ -117,19 +117,16 @@ def find_path(
 ) -> GraphPath:
     """Return the shortest path through ``allowed`` states whose last ``(instance, target)`` is ``wanted``."""
     parents: dict[int, tuple[int, int]] = {}
-    frontier = [start]
-    while frontier:
-        next_frontier = []
-        for source in frontier:
-            for instance, target in list_edges(source):
-                if not allowed(target):
-                    continue
-                if wanted(instance, target):
-                    return [*_trace_back(parents, start, source), (instance, target)]
-                if target not in parents and target != start:
-                    parents[target] = (source, instance)
-                    next_frontier.append(target)
-        frontier = next_frontier
+    queue = [start]
+    for source in queue:
+        for instance, target in list_edges(source):
+            if not allowed(target):
+                continue
+            if wanted(instance, target):
+                return [*_trace_back(parents, start, source), (instance, target)]
+            if target not in parents and target != start:
+                parents[target] = (source, instance)
+                queue.append(target)
     raise AssertionError("the liveness graph lacks a path that its verdict implies")
 
 

@@ -6,6 +6,7 @@ import ast
 import inspect
 import linecache
 import textwrap
+import traceback
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,8 +18,8 @@ from zabcheck.checker.errors import CHECKER_DIR
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, ReadReportingAccessor
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-    from types import CodeType, FrameType, TracebackType
+    from collections.abc import Callable
+    from types import CodeType
 
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
@@ -58,7 +59,8 @@ def find_false_guard(evaluator: Evaluator, state: State, instance: Instance) -> 
         fields: dict[int, None] = {}
 
         def record_read(index: int) -> None:
-            if any(f.f_code is code and first <= f.f_lineno <= last for f in _walk_stack()):
+            callers = traceback.walk_stack(inspect.currentframe())
+            if any(frame.f_code is code and first <= line <= last for frame, line in callers):
                 fields[index] = None
 
         set_step_context(ChoiceEnumerator())
@@ -67,13 +69,6 @@ def find_false_guard(evaluator: Evaluator, state: State, instance: Instance) -> 
         set_step_context(previous)
     values = tuple((evaluator.schema.fields[i].label, render(state[i])) for i in fields)
     return FalseGuard(code.co_filename, first, source, values, caller)
-
-
-def _walk_stack() -> Iterator[FrameType]:
-    frame = inspect.currentframe()
-    while frame is not None:
-        yield frame
-        frame = frame.f_back
 
 
 def _run_until_false_guard(
@@ -85,26 +80,16 @@ def _run_until_false_guard(
         accessor.values = list(state)
         instance.function(evaluator.schema.build_proxy(accessor), *instance.arguments)
     except NotEnabled as disabled:
-        model_entries = [
-            entry
-            for entry in _walk_traceback(disabled.__traceback__)
-            if not entry.tb_frame.f_code.co_filename.startswith(CHECKER_DIR)
+        calls = [
+            (frame.f_code, line)
+            for frame, line in traceback.walk_tb(disabled.__traceback__)
+            if not frame.f_code.co_filename.startswith(CHECKER_DIR)
         ]
-        code = model_entries[-1].tb_frame.f_code
-        first, last, text = _find_statement(code, model_entries[-1].tb_lineno)
-        caller = (
-            _find_statement(model_entries[0].tb_frame.f_code, model_entries[0].tb_lineno)[2]
-            if len(model_entries) > 1
-            else ""
-        )
+        code, line = calls[-1]
+        first, last, text = _find_statement(code, line)
+        caller = _find_statement(*calls[0])[2] if len(calls) > 1 else ""
         return code, first, last, text, caller
     return None
-
-
-def _walk_traceback(entry: TracebackType | None) -> Iterator[TracebackType]:
-    while entry is not None:
-        yield entry
-        entry = entry.tb_next
 
 
 def _find_statement(code: CodeType, line: int) -> tuple[int, int, str]:

@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote, abbreviate_names
 from zabcheck.checker.dsl.declarations import PropertyKind
-from zabcheck.checker.dsl.scope import list_main_bounds, list_options
+from zabcheck.checker.dsl.scope import list_main_bounds
 from zabcheck.checker.exploration.problem import Options, SearchStats, read_peak_memory
+from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.exploration.verdicts import build_result
 from zabcheck.checker.exploration.watchdog import poll_deadline
 from zabcheck.checker.result import CheckResult, Progress, Remark, RemarkKind
@@ -39,7 +40,7 @@ def build_unstarted_result(
     scope = query.varied_scope
     return replace(
         build_empty_result(query.model.name, query.options, engine, reason, seconds),
-        scope={f.name: getattr(scope, f.name) for f in list_options(type(scope))},
+        scope=read_options(scope),
         variants=query.variants,
         bounds=list_main_bounds(scope),
     )

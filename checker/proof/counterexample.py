@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cmp_to_key
+from itertools import product
 from typing import TYPE_CHECKING, Any
 
 import z3
@@ -16,7 +17,7 @@ from zabcheck.checker.proof.result import Refutation
 from zabcheck.checker.proof.solver import SolverBudget, SolverResult, Z3Encoder, solve
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from zabcheck.checker.proof.formula import Relation, Sort
     from zabcheck.checker.proof.obligations import Obligation
@@ -181,12 +182,9 @@ class _ModelReader:
         }
         return Structure(Domain(names, functions), relations)
 
-    def _list_tuples(self, domain: tuple[Sort, ...]) -> list[tuple[int, ...]]:
+    def _list_tuples(self, domain: tuple[Sort, ...]) -> Iterator[tuple[int, ...]]:
         """Return every tuple of indexes over the given sorts."""
-        rows: list[tuple[int, ...]] = [()]
-        for sort in domain:
-            rows = [(*row, i) for row in rows for i in range(len(self._universe[sort]))]
-        return rows
+        return product(*(range(len(self._universe[sort])) for sort in domain))
 
 
 def name_by_index(structure: Structure) -> Domain:

@@ -21,9 +21,9 @@ from itertools import starmap
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from zabcheck.checker.counterexample.builder import add_lifecycle, build_trace, replay_path
-from zabcheck.checker.dsl.scope import list_options
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import StopSearch, read_current_memory
+from zabcheck.checker.exploration.query import read_options
 from zabcheck.checker.garbage_collection import collect_garbage_rarely
 from zabcheck.checker.proof.finite_model import Structure
 from zabcheck.checker.proof.model_states import ModelStates
@@ -193,9 +193,7 @@ class _RefinementChecker:
                 taken[name] += label.count
         return RefinementResult(
             model=self._problem.model.name,
-            scope={
-                f.name: getattr(self._problem.scope, f.name) for f in list_options(type(self._problem.scope))
-            },
+            scope=read_options(self._problem.scope),
             variants=self._problem.variants,
             theory=self._theory.name,
             verdict="violated" if failure else "incomplete" if stop_reason else "holds",
