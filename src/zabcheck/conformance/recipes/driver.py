@@ -259,7 +259,7 @@ class RecipeDriver:
                     error = self._recover_from(raised)
                 except (exceptions.KazooException, TypeError) as rejection:
                     raise UsageError(
-                        f"{_locate_yield(generator)}: {request}: {rejection or type(rejection).__name__}"
+                        f"{_locate_yield(generator)}: {request}: {str(rejection) or type(rejection).__name__}"
                     ) from None
         except StopIteration, _RecipeCancelled:
             pass

@@ -105,7 +105,7 @@ class RecipeWorkload:
         except (KazooException, KazooTimeoutError) as error:
             self.__exit__()
             raise UsageError(
-                f"cannot write to the ensemble: {error or type(error).__name__}",
+                f"cannot write to the ensemble: {str(error) or type(error).__name__}",
                 hint="check that a quorum of servers is running and that clients may create znodes",
             ) from error
         self._thread.start()
