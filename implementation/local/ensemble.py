@@ -83,7 +83,7 @@ class LocalEnsemble:
         """Start the given servers, or all, without waiting for them. `ended` reports any that fail to start."""
         self._links.open()
         for sid in sids or self.layout.sids:
-            if self._is_running(sid):
+            if self.is_running(sid):
                 continue
             self.kill(sid)
             try:
@@ -115,7 +115,7 @@ class LocalEnsemble:
         deadline = time.monotonic() + START_TIMEOUT
         for sid in sids or self.layout.sids:
             while (
-                self._is_running(sid)
+                self.is_running(sid)
                 and not ask(self.layout.port(sid), "ruok")
                 and time.monotonic() < deadline
             ):
@@ -156,7 +156,7 @@ class LocalEnsemble:
 
     def pause(self, sid: int) -> None:
         """Suspend a server with SIGSTOP."""
-        if self._is_running(sid):
+        if self.is_running(sid):
             self._processes[sid].send_signal(signal.SIGSTOP)
             self._paused.add(sid)
 
@@ -235,13 +235,13 @@ class LocalEnsemble:
             return output.read().decode(errors="replace").splitlines()
         return []
 
-    def _is_running(self, sid: int) -> bool:
+    def is_running(self, sid: int) -> bool:
         return sid in self._processes and self._processes[sid].poll() is None
 
     def state(self, sid: int) -> ServerState:
         """Return a server's state, querying it with ``srvr`` under a short timeout if it is running."""
         epoch = self._read_current_epoch(sid)
-        if not self._is_running(sid):
+        if not self.is_running(sid):
             return ServerState(sid, "down", epoch=epoch, reason=self.ended().get(sid))
         if sid in self._paused:
             return ServerState(sid, "paused", epoch=epoch)

@@ -116,15 +116,15 @@ class ConformanceCampaign:
             is_shortest,
         )
 
-    def _replay_with_retry(self, run: ModelRun, *, is_retry: bool = False) -> ServerReplayResult:
+    def _replay_with_retry(self, run: ModelRun) -> ServerReplayResult:
         """Replay ``run``. Retries once after a host error, since another process may have taken a port."""
-        try:
-            with self._make_folder() as folder:
-                return replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
-        except (ServerError, OSError) as error:
-            if is_retry:
-                raise ServerError(str(error)) from error
-        return self._replay_with_retry(run, is_retry=True)
+        for _ in range(2):
+            try:
+                with self._make_folder() as folder:
+                    return replay_on_apache(run.evaluator, run.path, run.states, folder, self._jars)
+            except (ServerError, OSError) as error:
+                failure = error
+        raise ServerError(str(failure)) from failure
 
     def _find_divergence(self, run: ModelRun) -> DivergingRun | None:
         """Replay ``run`` and return its diverging prefix; None if it conforms or the host fails."""

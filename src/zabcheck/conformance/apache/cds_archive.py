@@ -12,6 +12,8 @@ import tempfile
 from hashlib import sha256
 from pathlib import Path
 
+lazy import platformdirs
+
 from zabcheck.conformance.apache.reaper import OrphanReaper
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import ApacheEnsemble, build_classpath
@@ -29,8 +31,6 @@ def list_archive_options(jars: Path) -> list[str]:
 
 def get_archive_path(jars: Path) -> Path:
     """Return the archive's path in the user cache, keyed by the Java binary and the jars."""
-    import platformdirs  # noqa: PLC0415 - needed only for Apache ZooKeeper
-
     java = Path(shutil.which("java") or "java").resolve()
     parts = (java, *sorted(jar.resolve() for jar in jars.glob("zookeeper-3*.jar")))
     timestamps = [f"{part} {part.stat().st_mtime_ns}" for part in parts if part.exists()]

@@ -144,7 +144,7 @@ class ElectionSteps:
                 self._ensemble.reconnect_for_votes(sender, server.sid)
             return None
 
-        hit: BreakpointHit = server.wait_until(
+        return server.wait_until(
             find_vote,
             lambda: Divergence(
                 DivergenceKind.VOTE_NOT_SENT,
@@ -153,7 +153,6 @@ class ElectionSteps:
                 expected.role.value,
             ),
         )
-        return hit
 
     def _await_votes_in_flight(self, sender: int) -> None:
         """Wait until the votes that the model has in flight from ``sender`` have arrived, before it crashes."""

@@ -6,7 +6,7 @@ import shutil
 import socket
 from contextlib import suppress
 from datetime import datetime
-from itertools import combinations
+from functools import partial
 from subprocess import TimeoutExpired
 from typing import TYPE_CHECKING, cast
 
@@ -117,10 +117,6 @@ class DebuggableProcesses(ApacheEnsemble):
         for listener in self.debug_listeners.values():
             listener.close()
 
-    def is_running(self, sid: int) -> bool:
-        """Return whether the server's process is alive."""
-        return self._is_running(sid)
-
     def describe_kill_signal(self, sid: int) -> str:
         """Wait for a server to exit, and describe the signal that killed it; empty if it exited by itself."""
         try:
@@ -179,7 +175,9 @@ class DebuggedEnsemble:
 
     def start(self, *sids: int) -> None:
         """Start servers, attach debuggers, and wait until each server is suspended before its first election."""
-        self._start_processes(*sids)
+        self.processes.start(*sids)
+        if ended := self.processes.ended():
+            raise ServerError("; ".join(f"server {sid} did not start: {why}" for sid, why in ended.items()))
         extra_breakpoints = (
             make_reconfig_breakpoints
             if self.scope.reconfig_enabled
@@ -192,7 +190,7 @@ class DebuggedEnsemble:
                 self.servers[sid] = DebuggedServer(
                     sid,
                     self.processes.debug_listeners[sid],
-                    lambda sid=sid: self.processes.is_running(sid),  # type: ignore[misc]
+                    partial(self.processes.is_running, sid),
                     extra_breakpoints,
                     self.start_timer,
                 )
@@ -201,14 +199,6 @@ class DebuggedEnsemble:
                 raise ServerError(f"server {sid} did not start: {reason}") from error
         for sid in sids:
             self.servers[sid].await_startup()
-
-    def _start_processes(self, *sids: int) -> None:
-        """Launch the JVMs, raising `ServerError` if one exits immediately."""
-        self.processes.start(*sids)
-        if ended := self.processes.ended():
-            raise ServerError(
-                "; ".join(f"server {sid} did not start: {reason}" for sid, reason in ended.items())
-            )
 
     def require_healthy_host(self) -> None:
         """Raise a `ServerError` if the disk is full or a server was killed externally. Neither is a divergence."""
@@ -244,16 +234,6 @@ class DebuggedEnsemble:
         for one in inside:
             for other in self.servers.keys() - set(inside):
                 self.processes.cut(one, other)
-
-    def cut_pairwise(self, sids: Collection[int]) -> None:
-        """Cut every link among ``sids``."""
-        for pair in combinations(sids, 2):
-            self.processes.cut(*pair)
-
-    def heal_pairwise(self, sids: Collection[int]) -> None:
-        """Restore every link among ``sids``."""
-        for pair in combinations(sids, 2):
-            self.processes.heal(*pair)
 
     def cut(self, one: int, other: int) -> None:
         """Partition two servers. Their quorum connection is reset; their votes are delayed until the link heals."""

@@ -17,7 +17,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from zabcheck.implementation.errors import ServerError
 
@@ -95,6 +95,16 @@ class DebuggerError(ServerError):
 
 class JvmExitedError(DebuggerError):
     """The JVM exited before it replied."""
+
+
+class Member(NamedTuple):
+    """A field or method, with the class that declares it."""
+
+    class_id: int
+    id: int
+    name: str
+    signature: str
+    modifiers: int
 
 
 class PacketReader:
@@ -188,7 +198,7 @@ class JdwpClient:
         # Breakpoints in classes that are not loaded yet, by the id of the class-prepare request.
         self._deferred_breakpoints: dict[int, Breakpoint] = {}
         self._send_cached = cache(self._send_command)
-        self._members: dict[tuple[int, JdwpCommand, str], tuple[int, str] | None] = {}
+        self._find_member = cache(self._search_member)
         # Notified when a thread is suspended at a breakpoint or the JVM exits.
         self.changed = threading.Condition()
         self.has_ended = False
@@ -206,12 +216,8 @@ class JdwpClient:
     def add_breakpoint(self, point: Breakpoint) -> None:
         """Install a breakpoint, or defer it until its class is loaded."""
         name = f"org.apache.zookeeper.server.{point.class_name}"
-        classes = self._request(
-            JdwpCommand.CLASSES_BY_SIGNATURE, _encode_string(f"L{name.replace('.', '/')};")
-        )
-        if classes.read("i"):
-            classes.read("B")
-            self._install_breakpoint(point, classes.read("Q"))
+        if class_id := self._find_class(name):
+            self._install_breakpoint(point, class_id)
         else:
             request = struct.pack(">BBiB", CLASS_PREPARED, SUSPEND_EVENT_THREAD, 1, CLASS_MATCH)
             reply = self._request(JdwpCommand.SET_EVENT_REQUEST, request + _encode_string(name))
@@ -242,14 +248,11 @@ class JdwpClient:
 
         This also interrupts the thread, so use it only on threads that the exception terminates.
         """
-        classes = self._request(JdwpCommand.CLASSES_BY_SIGNATURE, _encode_string("Ljava/io/IOException;"))
-        classes.read("i")
-        classes.read("B")
-        class_id = classes.read("Q")
+        class_id = self._find_class("java.io.IOException")
         constructor = self._find_member(class_id, JdwpCommand.METHODS, "<init>", "()V")
         assert constructor is not None  # noqa: S101 - IOException has a default constructor
         error = self._request(
-            JdwpCommand.NEW_INSTANCE, struct.pack(">QQQii", class_id, hit.thread, constructor[0], 0, 1)
+            JdwpCommand.NEW_INSTANCE, struct.pack(">QQQii", class_id, hit.thread, constructor.id, 0, 1)
         ).read_tagged_value()
         self._request(JdwpCommand.STOP_THREAD, struct.pack(">QQ", hit.thread, error))
         self.resume(hit)
@@ -278,13 +281,8 @@ class JdwpClient:
 
     def find_instance(self, class_name: str) -> int:
         """Return the single instance of a class, named relative to ``org.apache.zookeeper.server``."""
-        classes = self._request(
-            JdwpCommand.CLASSES_BY_SIGNATURE,
-            _encode_string(f"Lorg/apache/zookeeper/server/{class_name.replace('.', '/')};"),
-        )
-        if classes.read("i"):
-            classes.read("B")
-            instances = self._request(JdwpCommand.INSTANCES, struct.pack(">Qi", classes.read("Q"), 1))
+        if class_id := self._find_class(f"org.apache.zookeeper.server.{class_name}"):
+            instances = self._request(JdwpCommand.INSTANCES, struct.pack(">Qi", class_id, 1))
             if instances.read("i"):
                 return int(instances.read_tagged_value())
         raise DebuggerError(f"the JVM has no instance of {class_name}")
@@ -294,14 +292,18 @@ class JdwpClient:
         for name in path.split("."):
             if not object_id:
                 return 0
-            object_id = self._read_direct_field(object_id, name)
+            request = struct.pack(">QiQ", object_id, 1, self._get_field(object_id, name).id)
+            values = self._request(JdwpCommand.GET_OBJECT_VALUES, request)
+            values.read("i")
+            object_id = values.read_tagged_value()
         return object_id
 
     def read_map(self, map_id: int) -> Iterator[tuple[int, int]]:
         """Yield the (key, value) object ids of a ``HashMap`` or ``ConcurrentHashMap``; nothing for null."""
         if not map_id:
             return
-        value_field = "value" if self._has_field(map_id, "threshold") else "val"
+        is_hash_map = self._find_member(self._get_class(map_id), JdwpCommand.FIELDS, "threshold")
+        value_field = "value" if is_hash_map else "val"
         for node in self.read_array(self.read_field(map_id, "table")):
             while node:
                 yield self.read_field(node, "key"), self.read_field(node, value_field)
@@ -311,9 +313,7 @@ class JdwpClient:
         """Return the object ids in an object array; empty for null."""
         if not array:
             return []
-        size = self._request(JdwpCommand.ARRAY_LENGTH, struct.pack(">Q", array)).read("i")
-        values = self._request(JdwpCommand.GET_ARRAY_VALUES, struct.pack(">Qii", array, 0, size))
-        values.read("B")
+        values = self._request_elements(array)
         return [values.read_tagged_value() for _ in range(values.read("i"))]
 
     def read_deque(self, deque: int) -> list[int]:
@@ -327,11 +327,8 @@ class JdwpClient:
 
     def read_bytes(self, array: int) -> bytes:
         """Return the contents of a byte array."""
-        length = self._request(JdwpCommand.ARRAY_LENGTH, struct.pack(">Q", array)).read("i")
-        region = self._request(JdwpCommand.GET_ARRAY_VALUES, struct.pack(">Qii", array, 0, length))
-        region.read("B")
-        region.read("i")
-        return bytes(region.read(f"{length}s"))
+        values = self._request_elements(array)
+        return bytes(values.read(f"{values.read('i')}s"))
 
     def read_local(self, thread: int, name: str) -> Any:
         """Read a local variable or argument in the top frame of a suspended thread."""
@@ -357,29 +354,20 @@ class JdwpClient:
 
     def invoke(self, thread: int, object_id: int, method: str, signature: str = "()V") -> None:
         """Invoke a method without arguments on ``object_id``, in a suspended thread, and discard the result."""
-        for class_id in self._walk_class_hierarchy(object_id):
-            if member := self._find_member(class_id, JdwpCommand.METHODS, method, signature):
-                data = struct.pack(">QQQQii", object_id, thread, class_id, member[0], 0, 1)
-                self._request(JdwpCommand.INVOKE_METHOD, data)
-                return
-        raise DebuggerError(f"the Java object has no method {method}()")
+        member = self._find_member(self._get_class(object_id), JdwpCommand.METHODS, method, signature)
+        if member is None:
+            raise DebuggerError(f"the Java object has no method {method}()")
+        data = struct.pack(">QQQQii", object_id, thread, member.class_id, member.id, 0, 1)
+        self._request(JdwpCommand.INVOKE_METHOD, data)
 
     def write_field(self, object_id: int, name: str, value: int) -> None:
         """Set a field of an object, or a static field of its class, to a primitive value or an object id."""
-        for class_id in self._walk_class_hierarchy(object_id):
-            for field_id, field_name, member_signature, modifiers in self._list_members(
-                class_id, JdwpCommand.FIELDS
-            ):
-                if field_name == name:
-                    command, target = (
-                        (JdwpCommand.SET_STATIC_VALUES, class_id)
-                        if modifiers & STATIC
-                        else (JdwpCommand.SET_OBJECT_VALUES, object_id)
-                    )
-                    value_format = PRIMITIVE_FORMATS.get(member_signature, "Q")
-                    self._request(command, struct.pack(f">QiQ{value_format}", target, 1, field_id, value))
-                    return
-        raise DebuggerError(f"the Java object has no field '{name}'")
+        member = self._get_field(object_id, name)
+        assignment = struct.pack(f">iQ{PRIMITIVE_FORMATS.get(member.signature, 'Q')}", 1, member.id, value)
+        if member.modifiers & STATIC:
+            self._request(JdwpCommand.SET_STATIC_VALUES, struct.pack(">Q", member.class_id) + assignment)
+        else:
+            self._request(JdwpCommand.SET_OBJECT_VALUES, struct.pack(">Q", object_id) + assignment)
 
     def interrupt(self, thread: int) -> None:
         """Call ``Thread.interrupt`` on a thread; the harness uses this to simulate a timeout."""
@@ -393,61 +381,56 @@ class JdwpClient:
         frames.read("i")
         return frames.read("Q"), frames.read_location()
 
-    def _read_direct_field(self, object_id: int, name: str) -> Any:
-        """Read one instance field, declared by the object's class or a superclass."""
-        for class_id in self._walk_class_hierarchy(object_id):
-            if member := self._find_member(class_id, JdwpCommand.FIELDS, name):
-                values = self._request(
-                    JdwpCommand.GET_OBJECT_VALUES, struct.pack(">QiQ", object_id, 1, member[0])
-                )
-                values.read("i")
-                return values.read_tagged_value()
+    def _request_elements(self, array: int) -> PacketReader:
+        """Return a reader for the length of an array and all its elements."""
+        length = self._request(JdwpCommand.ARRAY_LENGTH, struct.pack(">Q", array)).read("i")
+        values = self._request(JdwpCommand.GET_ARRAY_VALUES, struct.pack(">Qii", array, 0, length))
+        values.read("B")
+        return values
+
+    def _find_class(self, name: str) -> int:
+        """Return the id of a class, or 0 if it is not loaded."""
+        signature = _encode_string(f"L{name.replace('.', '/')};")
+        classes = self._request(JdwpCommand.CLASSES_BY_SIGNATURE, signature)
+        if not classes.read("i"):
+            return 0
+        classes.read("B")
+        return int(classes.read("Q"))
+
+    def _get_field(self, object_id: int, name: str) -> Member:
+        if member := self._find_member(self._get_class(object_id), JdwpCommand.FIELDS, name):
+            return member
         raise DebuggerError(f"the Java object has no field '{name}'")
 
-    def _has_field(self, object_id: int, name: str) -> bool:
-        return any(
-            self._find_member(class_id, JdwpCommand.FIELDS, name)
-            for class_id in self._walk_class_hierarchy(object_id)
-        )
-
-    def _walk_class_hierarchy(self, object_id: int) -> Any:
-        """Yield the class of an object, then its superclasses. Null is rejected here, as it would crash the JVM."""
+    def _get_class(self, object_id: int) -> int:
+        """Return the class of an object. Null is rejected here, as it would crash the JVM."""
         if not object_id:
             raise DebuggerError("cannot inspect a null Java reference")
         reply = self._request(JdwpCommand.REFERENCE_TYPE, struct.pack(">Q", object_id))
         reply.read("B")
-        class_id = reply.read("Q")
-        while class_id:
-            yield class_id
-            class_id = self._request(JdwpCommand.SUPERCLASS, struct.pack(">Q", class_id)).read("Q")
+        return int(reply.read("Q"))
 
-    def _find_member(
+    def _search_member(
         self, class_id: int, kind: JdwpCommand, name: str, signature: str = ""
-    ) -> tuple[int, str] | None:
-        """Return the (id, signature) of a field or method declared by the class itself, or None."""
-        key = class_id, kind, name + signature
-        if key not in self._members:
-            self._members[key] = next(
-                (
-                    (member_id, member_signature)
-                    for member_id, member_name, member_signature, _ in self._list_members(class_id, kind)
-                    if member_name == name and signature in ("", member_signature)
-                ),
-                None,
-            )
-        return self._members[key]
+    ) -> Member | None:
+        """Return a field or method that the class or a superclass declares."""
+        while class_id:
+            for member in self._list_members(class_id, kind):
+                if member.name == name and signature in ("", member.signature):
+                    return member
+            class_id = self._request(JdwpCommand.SUPERCLASS, struct.pack(">Q", class_id)).read("Q")
+        return None
 
-    def _list_members(self, class_id: int, kind: JdwpCommand) -> list[tuple[int, str, str, int]]:
-        """Return (id, name, signature, modifiers) of each field or method that a class declares."""
+    def _list_members(self, class_id: int, kind: JdwpCommand) -> list[Member]:
         table = self._request(kind, struct.pack(">Q", class_id))
         return [
-            (table.read("Q"), table.read_string(), table.read_string(), table.read("i"))
+            Member(class_id, table.read("Q"), table.read_string(), table.read_string(), table.read("i"))
             for _ in range(table.read("i"))
         ]
 
     def _install_breakpoint(self, point: Breakpoint, class_id: int) -> None:
         """Set a JDWP breakpoint at the first instruction of every overload of the method that has bytecode."""
-        for method, name, _, modifiers in self._list_members(class_id, JdwpCommand.METHODS):
+        for _, method, name, _, modifiers in self._list_members(class_id, JdwpCommand.METHODS):
             if name == point.method and not modifiers & SKIPPED_MODIFIERS:
                 data = struct.pack(
                     ">BBiBBQQQ", BREAKPOINT, SUSPEND_EVENT_THREAD, 1, LOCATION_ONLY, 1, class_id, method, 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.jdwp import Breakpoint, BreakpointHit, JdwpClient
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
@@ -264,11 +264,10 @@ class DebuggedServer:
 
     def await_hit(self, name: str, learner: int | None = None, kind: str | None = None) -> BreakpointHit:
         """Wait until `find_hit` finds a matching hit and return it. Raises `StepFailedError` on timeout."""
-        hit: BreakpointHit = self.wait_until(
+        return self.wait_until(
             lambda: self.find_hit(name, learner, kind),
             lambda: self._describe_missing_hit(name, learner, kind),
         )
-        return hit
 
     def await_startup(self) -> None:
         """Wait until the JVM has started and reached its first election, which takes seconds of CPU time."""
@@ -278,12 +277,12 @@ class DebuggedServer:
             BREAKPOINT_TIMEOUT * 6,
         )
 
-    def wait_until(
+    def wait_until[T](
         self,
-        condition: Callable[[], Any],
+        condition: Callable[[], T | None],
         on_timeout: Callable[[], Divergence],
         timeout: float = BREAKPOINT_TIMEOUT,
-    ) -> Any:
+    ) -> T:
         """Poll ``condition`` and return its first truthy result.
 
         Raises:
@@ -306,10 +305,6 @@ class DebuggedServer:
         if name == "election":
             self.main_thread = hit.thread
         self.vm.resume(hit)
-
-    def fail_at(self, name: str, learner: int | None = None, kind: str | None = None) -> None:
-        """Wait for a matching hit of the breakpoint ``name`` and make its method throw an ``IOException``."""
-        self.vm.throw_io_exception(self.await_hit(name, learner, kind))
 
     def release(self) -> None:
         """Let the server run freely. The debugger stays attached, so that it can still simulate a timeout."""

@@ -31,9 +31,7 @@ def require_working_build(jars: Path) -> None:
             ensemble.start()
             _await_quorum(ensemble, jars)
         finally:
-            for sid in layout.sids:
-                ensemble.kill(sid)
-            ensemble.stop()
+            ensemble.close()
             reaper.close()
         if not any(log.stat().st_size for log in folder.glob("s*/zookeeper.log")):
             raise UsageError(

@@ -159,18 +159,13 @@ def observe_packets(link: tuple[Packet | End, ...], server: DebuggedServer, lear
     """Pair the packets that a leader has queued for ``learner`` with those on the model's ``link``."""
     expected, actual = list_expected_packets(link), read_queued_packets(server, learner)
     if actual == expected[: len(actual)]:
-        return _Comparison(DivergenceKind.QUEUED_PACKETS, count_expected_packets(link), len(actual), learner)
+        return _Comparison(DivergenceKind.QUEUED_PACKETS, len(expected), len(actual), learner)
     return _Comparison(DivergenceKind.WRONG_PACKETS, ", ".join(expected), ", ".join(actual), learner)
 
 
 def format_value(value: object) -> str:
     """Format a compared value for a divergence message."""
     return value.name if isinstance(value, Role) else str(value) or "none"
-
-
-def count_expected_packets(packets: tuple[Packet | End, ...]) -> int:
-    """Return how many of a model link's packets must be in the leader's send queue."""
-    return len(list_expected_packets(packets))
 
 
 def format_outstanding(proposals: tuple[Outstanding, ...]) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.conformance.apache.election_steps import ElectionSteps
@@ -93,9 +94,8 @@ class StepExecutor(ElectionSteps):
             ):
                 self._leave_role(self._servers[sid])
             elif me.role is not Role.LOOKING and sid in self._connected and not me.connected:
-                self._servers[
-                    sid
-                ].will_lead = me.is_leading  # a reconfig can name a leader without an election
+                # A reconfig can name a leader without an election.
+                self._servers[sid].will_lead = me.is_leading
                 self._leave_role(self._servers[sid])
             if me.proposal or sid in self._voting:
                 self._advance_election(me)
@@ -103,11 +103,7 @@ class StepExecutor(ElectionSteps):
     # -- election and discovery --
 
     def elect(self, leader: int, supporters: tuple[int, ...]) -> None:
-        """Run a real election that ``leader`` wins, among isolated ``supporters`` whose stale votes are cleared."""
-        self._run_election(leader, supporters)
-
-    def _run_election(self, leader: int, supporters: tuple[int, ...]) -> None:
-        """Run the election of `elect`, up to the supporters' attempts to connect.
+        """Let ``leader`` win a real election among the isolated ``supporters``, up to their attempts to connect.
 
         The leader votes first. The others receive only its votes until all have adopted them, since two of them could
         otherwise agree on a weaker candidate. A joiner that the leader does not know of learns its vote from them.
@@ -115,7 +111,8 @@ class StepExecutor(ElectionSteps):
         learners = [sid for sid in supporters if sid != leader]
         notified = [sid for sid in learners if sid in self._before.servers[leader].voters]
         self._ensemble.isolate(supporters)
-        self._ensemble.cut_pairwise(learners)
+        for pair in combinations(learners, 2):
+            self._ensemble.processes.cut(*pair)
         round_ = self._allocate_round()
         for sid in supporters:
             self._servers[sid].clear_votes()
@@ -135,7 +132,8 @@ class StepExecutor(ElectionSteps):
                 DivergenceKind.VOTE_NOT_ADOPTED, f"a supporter did not vote for server {leader}"
             ),
         )
-        self._ensemble.heal_pairwise(learners)
+        for pair in combinations(learners, 2):
+            self._ensemble.processes.heal(*pair)
         for sid in learners:
             self._servers[sid].await_hit("connect")
         self._ensemble.heal()
@@ -218,7 +216,7 @@ class StepExecutor(ElectionSteps):
         """Deliver the leader's TRUNC packet to the learner."""
         self._deliver_packet(leader, learner, "TRUNC")
 
-    def learner_process_snap(self, learner: int, _leader: int) -> None:
+    def learner_process_snap(self, learner: int, leader: int) -> None:  # noqa: ARG002 - a subclass needs it
         """Resume the learner at ``deserializeSnapshot``. The leader has already sent the snapshot."""
         self._servers[learner].resume_at("restore")
 
@@ -375,7 +373,7 @@ class StepExecutor(ElectionSteps):
         server = self._servers[leader]
         server.will_lead = server.stops_in_snapshot = True
         if step == "elect":
-            self._run_election(*arguments)
+            StepExecutor.elect(self, *arguments)  # without the discovery that a subclass adds
         else:
             server.resume_at("decision")
         server.await_hit("snapshot")
@@ -434,12 +432,13 @@ class StepExecutor(ElectionSteps):
 
     def _fail_log_write(self, server: int) -> None:
         """Make the log thread throw. A learner notices with its next packet or, as here, when its connection closes."""
-        self._servers[server].fail_at("log", None, "queued")
+        failing = self._servers[server]
+        failing.vm.throw_io_exception(failing.await_hit("log", None, "queued"))
         leader = self._before.servers[server].leader
         if leader is None:
             self.leader_lose_quorum(server)
         else:
-            self._leave_role(self._servers[server], leader)
+            self._leave_role(failing, leader)
 
     def partition(self, one: int, other: int) -> None:
         self._ensemble.cut(one, other)

@@ -22,10 +22,10 @@ from zabcheck.implementation.errors import ServerError
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from zabcheck.conformance.apache.jdwp import BreakpointHit
+    from zabcheck.conformance.apache.random_runs import ModelRun
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.conformance.builds.ensemble import ScheduleEnsemble
-    from zabcheck.conformance.builds.schedule import Schedule, ScheduledRun
+    from zabcheck.conformance.builds.schedule import Schedule
 
 # Idle seconds after which the servers are assumed to have finished a step.
 QUIET_PERIOD = 0.1
@@ -75,13 +75,7 @@ class LenientExecutor(StepExecutor):
         )
         hit.vm.resume(hit)
 
-    def learner_process_trunc(self, learner: int, leader: int) -> None:
-        """Deliver DIFF, TRUNC or SNAP, whichever the leader chose."""
-        self.learner_process_diff(learner, leader)
-
-    def learner_process_snap(self, learner: int, leader: int) -> None:
-        """Deliver DIFF, TRUNC or SNAP, whichever the leader chose."""
-        self.learner_process_diff(learner, leader)
+    learner_process_trunc = learner_process_snap = learner_process_diff
 
     def learner_process_newleader(self, learner: int, leader: int) -> None:
         """Deliver all packets up to and including NEWLEADER."""
@@ -93,10 +87,9 @@ class LenientExecutor(StepExecutor):
 
     def _deliver_through(self, leader: int, learner: int, kind: str) -> None:
         server = self._servers[leader]
-        hit: BreakpointHit | None = None
-        while not hit or hit.captured["kind"] != kind:
-            hit = server.await_hit("send", learner)
+        while (hit := server.await_hit("send", learner)).captured["kind"] != kind:
             server.vm.resume(hit)
+        server.vm.resume(hit)
 
     def _leave_role(self, server: DebuggedServer, leader: int | None = None) -> None:
         """Let a log thread that the model orphans finish, if the server waits for it (ZOOKEEPER-4712 is fixed)."""
@@ -120,7 +113,7 @@ class LenientExecutor(StepExecutor):
 class ScheduleDriver:
     """Takes the steps of a schedule, and records how far the build followed it."""
 
-    def __init__(self, schedule: Schedule, run: ScheduledRun) -> None:
+    def __init__(self, schedule: Schedule, run: ModelRun) -> None:
         self._schedule, self._run = schedule, run
         self.steps_attempted = self.steps_followed = 0
         self.departure: Departure | None = None

@@ -65,7 +65,9 @@ def run_schedule(
         _start_servers(ensemble, [sid for sid in scope.sids if run.evaluator.is_running(run.states[0], sid)])
         try:
             driver.drive(ensemble, poll)
-            judgement = _judge(schedule, ensemble)
+            decision = JUDGES[schedule.judge](Inspection(ensemble))
+            ensemble.require_healthy_host()  # a full disk or a killed server voids the decision
+            judgement = decision
         except (UsageError, StepFailedError, OSError) as failure:
             error = str(failure)
         except CLIENT_ERRORS as failure:
@@ -85,13 +87,6 @@ def run_schedule(
         error,
         time.monotonic() - started,
     )
-
-
-def _judge(schedule: Schedule, ensemble: ScheduleEnsemble) -> Judgement:
-    """Run the schedule's judge. Its decision is void if the disk filled up or a server was killed meanwhile."""
-    judgement = JUDGES[schedule.judge](Inspection(ensemble))
-    ensemble.require_healthy_host()
-    return judgement
 
 
 def _start_servers(ensemble: ScheduleEnsemble, sids: list[int]) -> None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
 from zabcheck.checker.evaluation.selection import build_selection
+from zabcheck.conformance.apache.random_runs import ModelRun
 from zabcheck.conformance.replayable_steps import list_replayable
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.scope import Scope
@@ -21,7 +22,6 @@ from zabcheck.model.zookeeper.scope import Scope
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from zabcheck.checker.evaluation.evaluator import State
 
 SCHEDULE_DIR = Path(__file__).with_name("schedules")
 # The one step that is not a model transition: a new client lists the znodes of a server.
@@ -52,17 +52,6 @@ class Schedule:
         return (*self.setup, *self.trigger)
 
 
-@dataclass(frozen=True)
-class ScheduledRun:
-    """A schedule replayed on the model."""
-
-    evaluator: Evaluator
-    # The model's transitions, which exclude reads.
-    path: tuple[PathStep, ...]
-    # The initial state, then the state after each transition.
-    states: tuple[State, ...]
-
-
 def load_schedules() -> Sequence[Schedule]:
     """Return the stored schedules, sorted by file name. The variants of a bug are adjacent."""
     return [
@@ -77,8 +66,8 @@ def make_evaluator(options: Mapping[str, Any], property_name: str) -> Evaluator:
     return Evaluator(model, scope, build_selection(model, scope, (property_name,)))
 
 
-def replay_on_model(schedule: Schedule) -> ScheduledRun:
-    """Replay a schedule on the model. A transition with several successors takes the first that is replayable."""
+def replay_on_model(schedule: Schedule) -> ModelRun:
+    """Replay a schedule on the model, without its reads. Each step takes its first replayable successor."""
     evaluator = make_evaluator(schedule.options, schedule.violates)
     instances = {str(instance): instance for instance in evaluator.selection.transitions}
     path, states = list[PathStep](), [evaluator.initial[0]]
@@ -95,4 +84,4 @@ def replay_on_model(schedule: Schedule) -> ScheduledRun:
             )
         path.append(found[0])
         states.append(found[1])
-    return ScheduledRun(evaluator, tuple(path), tuple(states))
+    return ModelRun(evaluator, tuple(path), tuple(states))

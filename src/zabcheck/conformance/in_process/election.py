@@ -10,6 +10,8 @@ from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from zabcheck.formats.wire.election_messages import ElectionDecoder
+from zabcheck.implementation.wire.notifications import decode_notification, encode_notification
 from zabcheck.model.zookeeper.ensemble import new_server
 from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.log import Stored
@@ -24,6 +26,14 @@ if TYPE_CHECKING:
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Packet
     from zabcheck.model.zookeeper.state.server import Server
+
+
+def round_trip_vote(notification: Notification) -> Notification:
+    """Encode a vote in the election wire format and decode it again."""
+    (vote,) = ElectionDecoder(from_initiator=False).feed(encode_notification(notification, ""))
+    decoded = decode_notification(vote)  # type: ignore[arg-type]
+    assert decoded is not None  # noqa: S101 - only a server without a database sends an empty vote
+    return decoded
 
 
 class _VoteOutbox:
@@ -53,11 +63,8 @@ class _VoteOutbox:
 class ExpandedElection:
     """One vote-by-vote election among in-process servers, with votes delivered in FIFO order."""
 
-    def __init__(
-        self, processes: Iterable[InProcessServer], transmit: Callable[[int, Notification], Notification]
-    ) -> None:
+    def __init__(self, processes: Iterable[InProcessServer]) -> None:
         self._processes = {process.me.sid: process for process in processes}
-        self._transmit = transmit
         self._candidates = {sid: _make_candidate(process) for sid, process in self._processes.items()}
         self._votes: deque[tuple[int, int, Notification]] = deque()
 
@@ -65,37 +72,32 @@ class ExpandedElection:
         """Start a new round on every LOOKING server and deliver votes until none is in flight."""
         for sid, me in self._candidates.items():
             if me.role is Role.LOOKING:
-                election.start_round(me, self._make_outbox(sid))
+                election.start_round(me, _VoteOutbox(sid, self._send_vote))
                 self._processes[sid].tracer.trace_state_changes(me)
         while self._votes:
             sender, to, notification = self._votes.popleft()
             me, tracer = self._candidates[to], self._processes[to].tracer
             tracer.on_notification(me, sender, notification)
-            election.on_notification(me, sender, notification, self._make_outbox(to))
+            election.on_notification(me, sender, notification, _VoteOutbox(to, self._send_vote))
             if me.role is Role.LOOKING:
                 tracer.trace_state_changes(me)
-
-    def _make_outbox(self, sid: int) -> _VoteOutbox:
-        return _VoteOutbox(sid, self._send_vote)
 
     def _send_vote(self, sender: int, to: int, notification: Notification) -> None:
         """Queue a vote, passed through the wire encoding, if its receiver takes part in this election."""
         if to in self._candidates:
-            self._votes.append((sender, to, self._transmit(sender, notification)))
+            self._votes.append((sender, to, round_trip_vote(notification)))
 
     def try_finalize(self, leader: int, *sids: int) -> bool:
         """Finalize the election on ``sids`` and return whether all chose ``leader``. If so, store their results."""
         for sid in sids:
             me = self._candidates[sid]
             if me.role is Role.LOOKING and me.finalizing:
-                election.finalize(me, self._make_outbox(sid))
+                election.finalize(me, _VoteOutbox(sid, self._send_vote))
             if me.elected is None or me.elected.vote.leader != leader:
                 return False
         for sid in sids:
-            self._processes[sid].round, self._processes[sid].elected = (
-                self._candidates[sid].round,
-                self._candidates[sid].elected,
-            )
+            process, me = self._processes[sid], self._candidates[sid]
+            process.round, process.elected = me.round, me.elected
         return True
 
 

@@ -11,16 +11,15 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.conformance.in_process.client import InProcessClient
-from zabcheck.conformance.in_process.election import ExpandedElection
+from zabcheck.conformance.in_process.election import ExpandedElection, round_trip_vote
 from zabcheck.conformance.in_process.server import InProcessServer
 from zabcheck.conformance.in_process.writes import decode_snapshot, make_entry
 from zabcheck.formats.config.ensemble import PeerAddress
-from zabcheck.formats.wire.election_messages import ElectionDecoder
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder, append_signature
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.peer_configuration import PeerConfiguration
 from zabcheck.implementation.quorum.timeouts import MIN_NOTIFICATION_INTERVAL
-from zabcheck.implementation.wire import notifications, quorum_messages
+from zabcheck.implementation.wire import quorum_messages
 from zabcheck.implementation.wire.quorum_messages import LearnerInfo
 from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.catalog.switches import Sync
@@ -140,7 +139,7 @@ class InProcessEnsemble(State):
 
     def elect(self, leader: int, *supporters: int) -> bool:
         """Run an election among ``supporters`` and return whether all of them choose ``leader``."""
-        election = ExpandedElection((self.processes[sid] for sid in supporters), self.round_trip_vote)
+        election = ExpandedElection(self.processes[sid] for sid in supporters)
         election.run()
         return election.try_finalize(leader, *supporters)
 
@@ -155,20 +154,12 @@ class InProcessEnsemble(State):
             for sid, process in self.processes.items()
             if sid == learner or (leader in (sid, process.me.leader) and not self.are_apart(learner, sid))
         ]
-        election = ExpandedElection(participants, self.round_trip_vote)
+        election = ExpandedElection(participants)
         election.run()
         if not election.try_finalize(leader, learner):
             process = self.processes[learner]
             process.elected = self.processes[leader].elected
             process.tracer.emit(events.Missing, what="the votes that identified the leader were not recorded")
-
-    def round_trip_vote(self, sender: int, notification: Notification) -> Notification:
-        """Encode a vote in the election wire format and decode it again."""
-        data = notifications.encode_notification(notification, self._configurations[sender].config_text)
-        (vote,) = ElectionDecoder(from_initiator=False).feed(data)
-        decoded = notifications.decode_notification(vote)  # type: ignore[arg-type]
-        assert decoded is not None  # noqa: S101 - only a server without a database sends an empty vote
-        return decoded
 
     def finish_step(self) -> None:
         """Persist every server's pending writes, and replace the servers that crashed in this step."""
@@ -188,10 +179,6 @@ class InProcessEnsemble(State):
         """Close the files of all servers."""
         for process in self.processes.values():
             process.close()
-
-    def get_config_string(self, sid: int) -> str:
-        """Return the configuration string that server ``sid`` sends in its messages."""
-        return self._configurations[sid].config_text
 
 
 def _encode_log(txns: Iterable[Txn]) -> Log:
@@ -218,12 +205,7 @@ class SerializingOutbox(EnsembleOutbox):
         if not self._ensemble.links[to][me.sid].is_open:
             return
         self._process.tracer.on_packet_sent(me, to, packet)
-        data = quorum_messages.encode_message(
-            packet,
-            sid=me.sid,
-            observer=not me.is_participant,
-            config=self._ensemble.get_config_string(me.sid),
-        )
+        data = quorum_messages.encode_message(packet, sid=me.sid, observer=not me.is_participant)
         if isinstance(packet, messages.Snap):
             data += b"".join(append_signature(self._process.database.serialize()))
         (raw,) = QuorumDecoder(keep_payloads=True).feed(data)
@@ -239,7 +221,7 @@ class SerializingOutbox(EnsembleOutbox):
 
     def notify(self, to: int, notification: Notification) -> None:
         """Send a vote after encoding and decoding it."""
-        super().notify(to, self._ensemble.round_trip_vote(self._process.me.sid, notification))
+        super().notify(to, round_trip_vote(notification))
 
     def observe(self, event: Event) -> None:
         """Trace a protocol event, and notify the client if its write was proposed."""

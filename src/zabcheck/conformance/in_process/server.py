@@ -74,9 +74,7 @@ class CoarseStorageHistory(FineStorageHistory):
 class InProcessServer:
     """One incarnation of an in-process server. It recovers only from its files."""
 
-    def __init__(
-        self, configuration: PeerConfiguration, scope: Scope, clock: Callable[[], float] = lambda: 0.0
-    ) -> None:
+    def __init__(self, configuration: PeerConfiguration, scope: Scope, clock: Callable[[], float]) -> None:
         self.folder = configuration.snap_dir
         self.database = Database()
         history_class = FineStorageHistory if scope.tells_files_apart else CoarseStorageHistory
@@ -117,9 +115,9 @@ class InProcessServer:
         self.has_started = True
         self._stored.start_tracing()
 
-    def persist(self, reason: str | None = None) -> None:
+    def persist(self) -> None:
         """Wait until the pending log and epoch writes are on disk, and flush the trace."""
-        self.tracer.trace_state_changes(self.me, reason)
+        self.tracer.trace_state_changes(self.me)
         self._stored.disk.wait()
         if (future := self._stored.write_epochs()) is not None:
             future.result()
