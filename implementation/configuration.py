@@ -17,7 +17,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.dynamic_files import find_former_server
-from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import ANY_HOST
 from zabcheck.formats.config.settings import PURGE_INTERVAL_KEY, check_settings, parse_purge_interval
 from zabcheck.formats.config.zoo_cfg import parse_ensemble
@@ -111,11 +110,6 @@ class ServerConfiguration:
     def extended_types_enabled(self) -> bool:
         """Whether an ``ephemeralOwner`` can be a TTL marker."""
         return self.settings.get_string("extendedTypesEnabled").lower() == "true"
-
-
-def read_configuration(path: Path) -> ServerConfiguration:
-    """Read a ``zoo.cfg`` file; raise `UsageError`, naming the line, if it is invalid."""
-    return parse_configuration(path, load_properties(path))
 
 
 def parse_configuration(path: Path, properties: dict[str, JavaProperty]) -> ServerConfiguration:

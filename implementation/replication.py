@@ -62,10 +62,6 @@ class StateMachine(Protocol):
     zxid order.
     """
 
-    @property
-    def last_zxid(self) -> int:
-        """The zxid of the last applied transaction (``DataTree.lastProcessedZxid``)."""
-
     def start_leading(self, *, epoch_zxid: int) -> None:
         """Start tracking the sessions of the whole ensemble and preparing requests.
 
@@ -113,10 +109,6 @@ class Replication(Protocol):
     @property
     def role(self) -> str:
         """The mode reported by ``srvr``: ``leader``, ``follower``, ``observer`` or ``standalone``."""
-
-    @property
-    def epoch(self) -> int:
-        """The current epoch."""
 
     @property
     def server_id(self) -> int:

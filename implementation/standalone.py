@@ -38,7 +38,6 @@ class StandaloneServer:
     """
 
     role = "standalone"
-    epoch = 0
     server_id = 0
 
     def __init__(

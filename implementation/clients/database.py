@@ -84,27 +84,23 @@ class Database:
         # Set only while this server is the leader or standalone.
         self.tracker: SessionTracker | None = None
         # Assigned by ClientPort, to respond to clients. Called with (zxid, entry, result) and (session, cxid).
-        self.on_txn_applied: Callable[[int, TxnEntry, TxnResult], None] | None = None
-        self.on_sync_completed: Callable[[int, int], None] | None = None
+        self.on_txn_applied: Callable[[int, TxnEntry, TxnResult], None] = lambda *_: None
+        self.on_sync_completed: Callable[[int, int], None] = lambda *_: None
         # Converts a reconfig request to the configuration string to propose. Assigned by QuorumPeerMain if
         # reconfigEnabled is set, before the server starts leading.
         self.prepare_reconfig: Callable[[JuteReader], str] | None = None
         self._clock = clock
         self._tick = tick
         self._last_container_check = 0
-        self._last_zxid = 0
+        # The zxid of the last applied transaction.
+        self.last_zxid = 0
         self._prep_processor: PrepRequestProcessor | None = None
         self._ensemble = ensemble
         self._update_config_node()
 
-    @property
-    def last_zxid(self) -> int:
-        """The zxid of the last applied transaction."""
-        return self._last_zxid
-
     def start_leading(self, tracker: SessionTracker | None = None, *, epoch_zxid: int = 0) -> None:
         """Start tracking sessions and preparing requests, and advance `last_zxid` to ``epoch_zxid``."""
-        self._last_zxid = max(self._last_zxid, epoch_zxid)
+        self.last_zxid = max(self.last_zxid, epoch_zxid)
         self._last_container_check = now = read_monotonic_ms()
         self.tracker = tracker or SessionTracker(self._tick, now, self.sessions)
         self._prep_processor = PrepRequestProcessor(
@@ -155,16 +151,14 @@ class Database:
     def apply(self, zxid: int, entry: TxnEntry) -> None:
         """Apply a transaction and pass its result to ``on_txn_applied``."""
         result = self._process_txn(zxid, entry)
-        self._last_zxid = max(self._last_zxid, zxid)
+        self.last_zxid = max(self.last_zxid, zxid)
         if self._prep_processor is not None:
             self._prep_processor.on_txn_applied(entry)
-        if self.on_txn_applied is not None:
-            self.on_txn_applied(zxid, entry, result)
+        self.on_txn_applied(zxid, entry, result)
 
     def complete_sync(self, session: int, cxid: int) -> None:
         """Report a completed ``sync`` to ``on_sync_completed``."""
-        if self.on_sync_completed is not None:
-            self.on_sync_completed(session, cxid)
+        self.on_sync_completed(session, cxid)
 
     def find_emptied_containers(self) -> list[str]:
         """Return the paths of the containers that once had children and now have none."""
@@ -185,7 +179,7 @@ class Database:
         self.sessions = dict(snapshot.read_sessions(reader))
         self.tree.deserialize(reader)
         self._update_config_node()
-        self._last_zxid = zxid
+        self.last_zxid = zxid
 
     def set_ensemble(self, ensemble: EnsembleConfig) -> None:
         """Expose a newly committed configuration in ``/zookeeper/config``."""

@@ -30,12 +30,11 @@ class CreateRequest:
     data: bytes | None
     acl: tuple[Acl, ...]
     flags: int
-    time_to_live: int = -1
 
     @property
     def mode(self) -> CreateMode:
         """The mode encoded by ``flags``; raises `KeeperError` (``BAD_ARGUMENTS``) if they are invalid."""
-        if self.flags not in CreateMode.__members__.values():
+        if self.flags not in CreateMode:
             raise KeeperError(ErrorCode.BAD_ARGUMENTS)
         return CreateMode(self.flags)
 
@@ -81,13 +80,9 @@ def _read_create(reader: JuteReader) -> CreateRequest:
 
 
 def _read_create_ttl(reader: JuteReader) -> CreateRequest:
-    return CreateRequest(
-        read_path(reader),
-        reader.read_buffer(),
-        read_requested_acl(reader),
-        reader.read_int(),
-        reader.read_long(),
-    )
+    request = _read_create(reader)
+    reader.read_long()  # the TTL, which is not implemented
+    return request
 
 
 def _read_path_and_version(reader: JuteReader) -> CheckVersionTxn:

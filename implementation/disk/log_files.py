@@ -56,12 +56,11 @@ class TransactionLog:
         if not buffered:
             return
         try:
-            if self._fd is None:
-                self._create_file(buffered[0][0])
+            fd = self._create_file(buffered[0][0]) if self._fd is None else self._fd
             records = b"".join(record for _, record in buffered)
-            self._preallocate(self._position + len(records))
-            self._write(records)
-            sync_durably(self._require_fd(), data_only=True)
+            self._preallocate(fd, self._position + len(records))
+            self._write(fd, records)
+            sync_durably(fd, data_only=True)
         except OSError as error:
             raise OSError(error.errno, error.strerror, error.filename or str(self.log_dir)) from error
 
@@ -142,34 +141,28 @@ class TransactionLog:
                 raise ServerError(f"{path} at byte {offset}: the epoch of zxid {zxid:#x} exceeds {MAX_EPOCH}")
             yield offset, payload
 
-    def _require_fd(self) -> int:
-        """Return the descriptor of the current log file; raise `ServerError` if none is open."""
-        if self._fd is None:
-            raise ServerError(f"the transaction log in {self.log_dir} is closed")
-        return self._fd
-
-    def _create_file(self, zxid: int) -> None:
+    def _create_file(self, zxid: int) -> int:
         """Create and open ``log.<zxid>``, and make its header and directory entry durable."""
         path = self.log_dir / f"log.{zxid:x}"
         self._fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, 0o644)
         self._position = self._file_size = 0
         # No padding yet: a server does not start on a file of zeros, which a kill at this point would leave.
-        self._write(transaction_log.HEADER_BYTES)
+        self._write(self._fd, transaction_log.HEADER_BYTES)
         sync_durably(self._fd)
         fsync_directory(self.log_dir)
+        return self._fd
 
-    def _write(self, data: bytes) -> None:
+    def _write(self, fd: int, data: bytes) -> None:
         """Write all of ``data`` at the current position, without syncing."""
-        fd = self._require_fd()
         view = memoryview(data)
         while view:
             count = os.pwrite(fd, view, self._position)
             self._position += count
             view = view[count:]
 
-    def _preallocate(self, end: int) -> None:
+    def _preallocate(self, fd: int, end: int) -> None:
         """Pad the file with zeros beyond ``end``, so that most syncs need not update the file size."""
         if not self.prealloc_size or end + MIN_PADDING < self._file_size:
             return
         self._file_size = (end + MIN_PADDING) // self.prealloc_size * self.prealloc_size + self.prealloc_size
-        os.ftruncate(self._require_fd(), self._file_size)
+        os.ftruncate(fd, self._file_size)

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections import defaultdict, deque
 from contextlib import suppress
 from functools import partial
@@ -98,14 +97,8 @@ class LearnerRole(BaseRole):
 
             async def attempt_connection() -> None:
                 address = self._endpoints.get(sid)
-                enqueue(
-                    partial(
-                        self._finish_connect,
-                        sid,
-                        await connect_to_leader(address, timeout) if address else None,
-                        on_readable,
-                    )
-                )
+                connection = await connect_to_leader(address, timeout) if address else None
+                enqueue(partial(self._finish_connect, sid, connection, on_readable))
 
             self._connect_task = asyncio.create_task(attempt_connection())
 
@@ -188,17 +181,11 @@ class LearnerRole(BaseRole):
 
 async def connect_to_leader(address: PeerAddress, max_seconds: float) -> QuorumConnection | None:
     """Connect to the leader's quorum port, with retries; return ``None`` on failure or after ``max_seconds``."""
-    deadline = time.monotonic() + max_seconds
-    for attempt in range(CONNECT_ATTEMPTS):
-        remaining = deadline - time.monotonic()
-        if remaining <= 0:
-            break
-        with suppress(OSError, TimeoutError):
-            return QuorumConnection(
-                *await asyncio.wait_for(
-                    asyncio.open_connection(address.host, address.quorum_port), timeout=remaining
-                )
-            )
-        if attempt < CONNECT_ATTEMPTS - 1:
-            await asyncio.sleep(CONNECT_RETRY_DELAY)
+    with suppress(TimeoutError):
+        async with asyncio.timeout(max_seconds):
+            for attempt in range(CONNECT_ATTEMPTS):
+                if attempt:
+                    await asyncio.sleep(CONNECT_RETRY_DELAY)
+                with suppress(OSError):
+                    return QuorumConnection(*await asyncio.open_connection(address.host, address.quorum_port))
     return None

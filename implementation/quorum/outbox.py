@@ -98,11 +98,6 @@ class PeerOutbox:
         if isinstance(event, TxnCommitted):
             self.on_commit()
 
-    @property
-    def is_empty(self) -> bool:
-        """Whether there is nothing to send or close."""
-        return not (self._votes or self._packets or self._to_close)
-
     def flush(self, channel: ElectionChannel) -> None:
         """Send the queued votes and packets, then close unregistered connections.
 

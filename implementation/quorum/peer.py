@@ -307,5 +307,4 @@ class QuorumPeer:
             if future is not None:
                 await asyncio.wrap_future(future)
         self._tracer.flush()
-        if not self._out.is_empty:
-            self._out.flush(self._channel)
+        self._out.flush(self._channel)

@@ -45,17 +45,14 @@ class RoleManager:
 
     def is_serving(self) -> bool:
         """Return whether the server is in the broadcast phase and `update_serving` has announced it."""
-        return self._serving_announced and self._is_broadcasting()
-
-    def _is_broadcasting(self) -> bool:
-        return self._me.phase is Phase.BROADCAST
+        return self._serving_announced and self._me.phase is Phase.BROADCAST
 
     def update_serving(self) -> None:
         """Start serving clients if the server has entered the broadcast phase, or stop if it has left it.
 
         A leader must call this before it handles another packet, which may need the session tracker.
         """
-        if not self._is_broadcasting():
+        if self._me.phase is not Phase.BROADCAST:
             self.stop_serving()
         elif not self._serving_announced:
             self._serving_announced = True

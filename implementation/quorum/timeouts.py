@@ -67,11 +67,6 @@ class Timeouts:
         """``initLimit * tickTime``: the seconds allowed for each of discovery and synchronization."""
         return self.init_limit * self.tick_seconds
 
-    @property
-    def sync_timeout(self) -> float:
-        """``syncLimit * tickTime``: the seconds of silence allowed between a leader and a synchronized learner."""
-        return self.sync_limit * self.tick_seconds
-
     def has_exceeded_init_limit(self, me: Server, now: float) -> bool:
         """Return whether the server has spent more than `init_timeout` in one phase before broadcast.
 
@@ -84,8 +79,5 @@ class Timeouts:
         )
 
     def get_read_timeout(self, *, serving: bool) -> float:
-        """Return the seconds of silence after which to drop a connection: `sync_timeout` if ``serving``.
-
-        Before the learner is synchronized, `init_timeout` applies.
-        """
-        return self.sync_timeout if serving else self.init_timeout
+        """Return the seconds of silence after which to drop a connection. ``syncLimit`` applies once it serves."""
+        return self.sync_limit * self.tick_seconds if serving else self.init_timeout

@@ -37,21 +37,12 @@ class TraceWriter:
     """
 
     def __init__(
-        self,
-        directory: Path,
-        members: RecordedEnsemble,
-        sid: int,
-        clock: Callable[[], float],
-        *,
-        max_segment_bytes: int = MAX_SEGMENT_BYTES,
-        max_segments: int = MAX_SEGMENTS,
+        self, directory: Path, members: RecordedEnsemble, sid: int, clock: Callable[[], float]
     ) -> None:
         self._directory = directory
         self._members = members
         self._sid = sid
         self._clock = clock
-        self._max_segment_bytes = max_segment_bytes
-        self._max_segments = max_segments
         self._events: list[Base] = []
         self._size = 0
         self._track = Track(f"s{sid}/log", sid)
@@ -64,7 +55,7 @@ class TraceWriter:
 
     def _reopen_last_segment(self, existing: list[tuple[int, Path]]) -> BinaryIO | None:
         """Open the last segment for appending; return ``None`` if there is none, it is full or its header differs."""
-        if not existing or existing[-1][1].stat().st_size >= self._max_segment_bytes:
+        if not existing or existing[-1][1].stat().st_size >= MAX_SEGMENT_BYTES:
             return None
         path = existing[-1][1]
         with path.open("rb") as stream:
@@ -89,10 +80,10 @@ class TraceWriter:
         file = (self._directory / f"events-{self._segment_number:08}.jsonl").open("ab")
         file.write(jsonl.line(self._make_header()))
         existing = self._list_segments()
-        for _, path in existing[: -self._max_segments]:
+        for _, path in existing[:-MAX_SEGMENTS]:
             path.unlink()
-        if len(existing) > self._max_segments:
-            self._insert_missing_event(existing[-self._max_segments][1])
+        if len(existing) > MAX_SEGMENTS:
+            self._insert_missing_event(existing[-MAX_SEGMENTS][1])
         file.flush()
         self._size = file.tell()
         return file
@@ -153,7 +144,7 @@ class TraceWriter:
         self._file.write(data)
         self._file.flush()
         self._size += len(data)
-        if self._size > self._max_segment_bytes:
+        if self._size > MAX_SEGMENT_BYTES:
             self._file.close()
             self._file = self._open_next_segment()
 

@@ -58,7 +58,6 @@ class Tracer:
     """
 
     def __init__(self, writer: TraceWriter) -> None:
-        self._writer = writer
         self.emit = writer.emit
         self.savepoint = writer.savepoint
         self.roll_back = writer.roll_back

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
+from tests.implementation.server_config import read_configuration
 from zabcheck.formats import jute
 from zabcheck.formats.wire.election_messages import encode_initial_message
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.drop_log import MAX_LINES_PER_WINDOW, DropLog
 from zabcheck.implementation.local.layout import HOST, EnsembleLayout, free_ports
 from zabcheck.implementation.quorum_server import QuorumPeerMain

@@ -3,13 +3,13 @@
 import pytest
 
 from tests.errors import is_one_error
+from tests.implementation.server_config import read_configuration
 from tests.implementation.servers import command
 from zabcheck.cli.main import main
 from zabcheck.formats import jute
 from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.jute import JuteReader
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports

@@ -12,11 +12,11 @@ import pytest
 
 from tests.errors import is_one_error
 from tests.implementation.raw_client import RawClient
+from tests.implementation.server_config import read_configuration
 from tests.implementation.servers import ServerProcess, command
 from zabcheck import implementation
 from zabcheck.cli.main import main
 from zabcheck.formats.config import settings, zoo_cfg
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS
 
 

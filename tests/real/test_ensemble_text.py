@@ -8,11 +8,11 @@ from random import Random
 
 import pytest
 
+from tests.implementation.server_config import read_configuration
 from tests.real.jars import JARS, is_installed
 from zabcheck.checker import UsageError
 from zabcheck.formats.config.config_string import format_ensemble
 from zabcheck.formats.config.zoo_cfg import read_ensemble
-from zabcheck.implementation.configuration import read_configuration
 
 pytestmark = [
     pytest.mark.servers,

@@ -8,6 +8,7 @@ from unittest.mock import patch
 
 from greenlet import getcurrent
 
+from tests.implementation.server_config import read_configuration
 from tests.simulation.clients import CLIENT_PORT, SESSION_SECONDS
 from tests.simulation.disk import Disk
 from tests.simulation.network import FIN, HOST, RST
@@ -15,7 +16,6 @@ from tests.simulation.scheduler import Process, Thread, call_outside
 from zabcheck.checker import UsageError
 from zabcheck.implementation import quorum_server
 from zabcheck.implementation.clients import database
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.model.zookeeper.catalog.client_behavior import get_client_behavior
 from zabcheck.model.zookeeper.catalog.versions import FIXED

@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.implementation.server_config import read_configuration
 from zabcheck.checker import UsageError
 from zabcheck.formats.config import server_line
 from zabcheck.formats.config.ensemble import PeerAddress, QuorumServer
 from zabcheck.formats.config.java_properties import parse_properties
 from zabcheck.formats.config.quorum_groups import index_by_number
 from zabcheck.formats.config.zoo_cfg import read_ensemble
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.model.quorums import Group, Hierarchical, Majority
 
 if TYPE_CHECKING:

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.implementation.server_config import read_configuration
 from zabcheck.checker import UsageError
 from zabcheck.formats.disk import epoch_files
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import source_from_bytes, walk_sources
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.implementation.peer_configuration import build_peer_configuration
 from zabcheck.traces.event import Epochs

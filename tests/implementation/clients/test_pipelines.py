@@ -11,9 +11,9 @@ import pytest
 
 from tests.implementation.client_requests import create
 from tests.implementation.pipelines import Session, find_differences, open_session, read_frame
+from tests.implementation.server_config import read_configuration
 from zabcheck.formats import jute
 from zabcheck.implementation.clients.opcodes import OpCode
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
 from zabcheck.implementation.quorum_server import QuorumPeerMain
 from zabcheck.implementation.standalone import StandaloneServer

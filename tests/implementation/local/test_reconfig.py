@@ -10,12 +10,12 @@ import pytest
 from kazoo.client import KazooClient
 
 from tests.implementation.changing import SETTINGS, SUPER, ReconfigCampaign
+from tests.implementation.server_config import read_configuration
 from tests.real.jars import is_installed
 from tests.waiting import wait_until, wait_until_logged
 from zabcheck import validate
 from zabcheck.formats.config import dynamic_files
 from zabcheck.formats.config.config_string import encode_configuration
-from zabcheck.implementation.configuration import read_configuration
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports

@@ -9,7 +9,7 @@ import pytest
 
 from tests.implementation.group import PeerGroup, ensemble
 from tests.implementation.quorum.test_peers import assert_conforms, validated
-from zabcheck.implementation.quorum import persistent_state
+from zabcheck.implementation.tracing import trace_file
 from zabcheck.implementation.tracing.trace_file import TraceWriter
 from zabcheck.traces import jsonl
 from zabcheck.traces.event import Hex, Logged, Missing, Recording, Started
@@ -22,15 +22,8 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.servers
 
 
-def make_writer(folder: Path, max_segment_bytes: int = 1 << 20, max_segments: int = 3) -> TraceWriter:
-    return TraceWriter(
-        folder,
-        ensemble(3),
-        1,
-        lambda: 1_700_000_000.0,
-        max_segment_bytes=max_segment_bytes,
-        max_segments=max_segments,
-    )
+def make_writer(folder: Path) -> TraceWriter:
+    return TraceWriter(folder, ensemble(3), 1, lambda: 1_700_000_000.0)
 
 
 def read_events(folder: Path) -> list[Base]:
@@ -88,8 +81,12 @@ def test_roll_back_discards_events_and_reuses_sequence_numbers(tmp_path: Path) -
     assert [(event.seq, event.zxid) for event in seen] == [(0, 1), (1, 3)]
 
 
-def test_rotation_deletes_old_segments_and_inserts_missing_event(tmp_path: Path) -> None:
-    writer = make_writer(tmp_path, max_segment_bytes=2000)
+def test_rotation_deletes_old_segments_and_inserts_missing_event(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(trace_file, "MAX_SEGMENT_BYTES", 2000)
+    monkeypatch.setattr(trace_file, "MAX_SEGMENTS", 3)
+    writer = make_writer(tmp_path)
     for number in range(500):
         writer.emit(Logged, zxid=Hex(number))
         writer.flush()
@@ -103,11 +100,8 @@ def test_rotation_deletes_old_segments_and_inserts_missing_event(tmp_path: Path)
 
 
 def test_rotated_trace_is_not_reported_as_violation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(
-        persistent_state,
-        "TraceWriter",
-        lambda *arguments: TraceWriter(*arguments, max_segment_bytes=5000, max_segments=3),
-    )
+    monkeypatch.setattr(trace_file, "MAX_SEGMENT_BYTES", 5000)
+    monkeypatch.setattr(trace_file, "MAX_SEGMENTS", 3)
 
     async def run() -> None:
         group = PeerGroup(tmp_path, ensemble(3))
