@@ -15,10 +15,10 @@ from dataclasses import replace
 from zabcheck.model.abstract.guard_messages import GUARD_MESSAGES
 from zabcheck.model.abstract.instance import ensemble, individuals
 from zabcheck.model.abstract.invariant import INVARIANT
-from zabcheck.model.abstract.mutants import EVERYTHING, MUTANTS, start_of
+from zabcheck.model.abstract.mutants import MUTANTS, start_of
 from zabcheck.model.abstract.protocol import PROTOCOL
 from zabcheck.model.abstract.safety import SAFETY
 
 THEORY = replace(PROTOCOL, invariant=INVARIANT, safety=SAFETY, mistakes=GUARD_MESSAGES)
 
-__all__ = ["EVERYTHING", "MUTANTS", "THEORY", "ensemble", "individuals", "start_of"]
+__all__ = ["MUTANTS", "THEORY", "ensemble", "individuals", "start_of"]

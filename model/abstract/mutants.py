@@ -277,16 +277,3 @@ MUTANTS = {
         ),
     )
 }
-
-# A run that takes every transition, in an ensemble with an observer O.
-EVERYTHING = parse_steps(
-    """
-    promise A 1 B; renew A 1 A; promise B 1 A; newleader A 1 AB A 0 0.1; adopt 1 AB; establish 1 AB;
-    propose 1 1.1; accept 1 1.1 AB; commit 1 1.1 AB; deliver A 1 1.1; deliver B 1 1.1;
-    promise O 1 A; adopt 1 O; inform O 1 1.1;
-    propose 1 1.2; accept 1 1.2 AB; crash B; forget B 1 1.2; truncate B 1 1.2; adopt 1 B 1.1; accept 1 1.2 B;
-    commit 1 1.2 AB; crash A;
-    lead 2 B BC B 1 1.2; write_log C 2 1.2; crash C; recover C 2; adopt 2 BC 1.2; establish 2 BC;
-    propose 2 2.1; accept 2 2.1 BC; commit 2 1.1 BC; commit 2 1.2 BC; commit 2 2.1 BC; deliver C 2 2.1
-    """
-)
