@@ -10,6 +10,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Self, TextIO
 
 from rich.text import Text
+lazy from rich.live import Live
 
 from zabcheck.checker.result import SuiteProgress
 from zabcheck.reports.text.humanize import (
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from rich.console import Console
-    from rich.live import Live
 
     from zabcheck.checker.result import Progress
 
@@ -188,7 +188,6 @@ class LiveReporter(ProgressReporter):
         self._title = title
         self._estimator = RateEstimator()
         self._last_redraw_at = -1.0
-        from rich.live import Live  # noqa: PLC0415 - needed only on a terminal
 
         self._live: Live | None = Live(
             console=console,

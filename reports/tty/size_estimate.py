@@ -10,6 +10,7 @@ from __future__ import annotations
 import math
 from itertools import pairwise
 from typing import TYPE_CHECKING
+lazy from statistics import fmean, linear_regression
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,7 +28,6 @@ def estimate_remaining_states(levels: Sequence[int], growth: float = 1) -> float
     """
     if len(levels) < FIT_WINDOW + 1 or min(levels[-FIT_WINDOW - 1 :]) <= 0:
         return None
-    from statistics import fmean, linear_regression  # noqa: PLC0415 - a small search needs no estimate
 
     log_sizes = [math.log(n) for n in levels[-FIT_WINDOW - 1 :]]
     ratios = [b - a for a, b in pairwise(log_sizes)]

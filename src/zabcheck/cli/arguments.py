@@ -13,6 +13,7 @@ import textwrap
 from copy import copy
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NoReturn
+lazy from difflib import get_close_matches
 
 from zabcheck.api import CheckKind, classify_check
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser, parse_server_ids
@@ -24,6 +25,7 @@ from zabcheck.cli.limits import run_phase
 from zabcheck.cli.output import open_stdout
 from zabcheck.model_loader import load_model, resolve_dotted_name
 from zabcheck.option_parsing import REPORTING_OPTIONS
+lazy from zabcheck.checks.search import accepts_zoo_cfg
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -225,8 +227,6 @@ class CommandParser(argparse.ArgumentParser):
                 )
         # The dashes that all options share would make unrelated names look similar.
         by_bare_name = {option.lstrip("-"): option for option in known}
-        from difflib import get_close_matches
-
         similar = get_close_matches(name.lstrip("-").casefold(), by_bare_name, n=1)
         hint = f"did you mean '{by_bare_name[similar[0]]}'?" if similar else self._help_hint
         return UsageError(f"unknown option '{name}'", hint=hint)
@@ -277,8 +277,6 @@ class CommandParser(argparse.ArgumentParser):
 
     def add_scope_options(self, model: Model[Any]) -> None:
         """Add one option for each field of the model's scope, and those for the files that the model reads."""
-        from zabcheck.checks.search import accepts_zoo_cfg
-
         self.set_defaults(check_kind=(kind := classify_check(model)))
         group = self._scope_group = self._scope_group or self.add_argument_group("bounds")
         group.title, group.description = f"bounds of {model.name}", None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.exit_status import print_stderr
+lazy from zabcheck.traces.ingest.bundled import refers_to_bundled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -15,7 +16,5 @@ def announce_bundled(paths: Sequence[str]) -> None:
 
     The note is printed even with ``--quiet``, because the user may have meant a directory that is missing.
     """
-    from zabcheck.traces.ingest.bundled import refers_to_bundled
-
     if refers_to_bundled(paths):
         print_stderr(f"zabcheck: note: reading the bundled example '{paths[0]}'")

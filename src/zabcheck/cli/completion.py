@@ -19,6 +19,11 @@ from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.output import open_stdout
 from zabcheck.cli.report_writer import add_json_option
 from zabcheck.model import MODEL_NAMES, RECIPES, RESTART, models
+lazy from zabcheck.cli import demo
+lazy from zabcheck.model.abstract import MUTANTS
+lazy from zabcheck.model.zookeeper.catalog.bugs import BUGS
+lazy from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
+lazy from zabcheck.model.zookeeper.scenarios import SCENARIOS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -134,12 +139,6 @@ def _set_completions(action: argparse.Action, choices: Mapping[str, Iterable[str
 
 def _collect_choices() -> dict[str, dict[str, Iterable[str]]]:
     """Return the completions by command, then by option or metavar. The command ``""`` applies to all commands."""
-    from zabcheck.cli import demo
-    from zabcheck.model.abstract import MUTANTS
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS
-    from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
-    from zabcheck.model.zookeeper.scenarios import SCENARIOS
-
     all_models: dict[str, Any] = models()
     properties = {name for model in all_models.values() for name in model.properties}
     goals = {

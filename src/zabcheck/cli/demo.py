@@ -18,6 +18,17 @@ from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_js
 from zabcheck.model_names import BuiltInName
 from zabcheck.reports.tty.console import create_console, print_wrapped
 from zabcheck.reports.tty.summary import print_next_commands
+lazy from zabcheck.checker import play
+lazy from zabcheck.cli.checking import check
+lazy from zabcheck.cli.validation import validate
+lazy from zabcheck.model.zookeeper import model
+lazy from zabcheck.model.zookeeper.catalog.bugs import BUGS
+lazy from zabcheck.model.zookeeper.presets.failover import LOST_WRITE_COMMAND
+lazy from zabcheck.model.zookeeper.scenarios import SCENARIOS
+lazy from zabcheck.reports.html import build_scenario_page
+lazy from zabcheck.reports.json import serialize_scenario
+lazy from zabcheck.reports.tty.trace import print_scenario, summarize_scenario
+lazy from zabcheck.traces.ingest.bundled import load_bundled_files
 
 if TYPE_CHECKING:
     import argparse
@@ -137,9 +148,6 @@ BUG_DEMOS = {
 
 def list_bug_demos() -> dict[str, CommandDemo]:
     """Return `BUG_DEMOS`, and a demo for each bug that zabcheck found."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS
-    from zabcheck.model.zookeeper.presets.failover import LOST_WRITE_COMMAND
-
     # The bug's own bounds allow one crash, which only leaves the write on one disk. Losing it takes a second.
     lost_write = CommandDemo(
         "The bug behind lost-write: a leader truncates a committed transaction from a follower's log, and then "
@@ -169,8 +177,6 @@ def build_parser() -> CommandParser:
 
 def run(arguments: Sequence[str]) -> int:
     """Run the named demo, or list all demos if none is named, and return the exit status."""
-    from zabcheck.model.zookeeper.scenarios import SCENARIOS
-
     args = build_parser().parse(arguments)
     command_demos = RECORDING_DEMOS | list_bug_demos()
     if args.name is None:
@@ -185,8 +191,6 @@ def run(arguments: Sequence[str]) -> int:
 
 def _list_demos(writer: ReportWriter, *, full: bool) -> ExitStatus:
     """List the featured demos by category, or with ``full`` all of them."""
-    from zabcheck.model.zookeeper.scenarios import SCENARIOS
-
     if writer.needs_diagram:
         raise UsageError(
             "--html, --export and --diagram require the name of an example",
@@ -224,9 +228,6 @@ def _run_command_demo(demo: CommandDemo, args: argparse.Namespace) -> int:
 
     Returns 0 if the command exits with the expected status, even if that status is a violation.
     """
-    from zabcheck.cli.checking import check
-    from zabcheck.cli.validation import validate
-
     name, *words = map(BuiltInName, demo.command.split())
     prints_text = not args.quiet and args.json not in ("-", "/dev/stdout")
     if args.name in RECORDING_DEMOS:
@@ -268,8 +269,6 @@ def check_paths(paths: CommandPaths) -> None:
 
 def _load_recording(name: str) -> dict[Path, bytes]:
     """Return the files of a bundled recording, by their paths relative to the working directory."""
-    from zabcheck.traces.ingest.bundled import load_bundled_files
-
     return {Path(path): content for path, content in load_bundled_files(name).items()}
 
 
@@ -298,13 +297,6 @@ def _forward_output_options(args: argparse.Namespace) -> list[str]:
 
 def _run_scenario(args: argparse.Namespace) -> ExitStatus:
     """Run a scripted scenario on the ``zookeeper`` model and print it step by step."""
-    from zabcheck.checker import play
-    from zabcheck.model.zookeeper import model
-    from zabcheck.model.zookeeper.scenarios import SCENARIOS
-    from zabcheck.reports.html import build_scenario_page
-    from zabcheck.reports.json import serialize_scenario
-    from zabcheck.reports.tty.trace import print_scenario, summarize_scenario
-
     writer = ReportWriter(args)
     result = play(model, SCENARIOS[args.name])
 

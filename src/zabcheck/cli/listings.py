@@ -7,12 +7,19 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+lazy from rich.text import Text
+
 from zabcheck.checker.dsl.scope import format_flag, format_flags, list_options
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
 from zabcheck.model import EXAMPLES, MODEL_NAMES, PRESETS, RECIPES, shipped
 from zabcheck.model_loader import load_model
+lazy from zabcheck.model.zookeeper import protocol
+lazy from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS
+lazy from zabcheck.model.zookeeper.variants import SWITCH_USERS
+lazy from zabcheck.reports.text.humanize import format_count
+lazy from zabcheck.reports.tty.console import print_heading, print_wrapped
 
 if TYPE_CHECKING:
     import argparse
@@ -175,8 +182,6 @@ def _find_switches(model: Model[Any]) -> dict[str, tuple[str, ...]]:
     """Map each variant that only sets a configuration switch to the bugs and mutants that use the setting."""
     if not _is_zookeeper(model):
         return {}
-    from zabcheck.model.zookeeper.variants import SWITCH_USERS
-
     return SWITCH_USERS
 
 
@@ -202,10 +207,6 @@ def _format_details(record: JsonObject, *keys: str) -> list[str]:
 
 def show_entries(console: Console, entries: Iterable[ListingEntry]) -> None:
     """Print each entry's name and label with its details indented below. Commands are never wrapped."""
-    from rich.text import Text
-
-    from zabcheck.reports.tty.console import print_wrapped
-
     for name, label, lines in entries:
         title = Text(name, style="bold cyan")
         if label:
@@ -226,8 +227,6 @@ def _show_variants(console: Console, model: Model[Any], argument: str) -> None:
     }
     rest = "Add --verbose for the properties that catch each variant."
     if _is_zookeeper(model):
-        from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS
-
         switches = _find_switches(model)
         counted = {*switches, *(bug.name for bug in BUGS)}
         rows = {name: text for name, text in rows.items() if name not in counted}
@@ -251,8 +250,6 @@ def _show_variants(console: Console, model: Model[Any], argument: str) -> None:
 
 def _show_model(console: Console, model: Model[Any], args: argparse.Namespace) -> None:
     """Print a model's options and source files. Its other parts are counted, or listed with ``--verbose``."""
-    from zabcheck.reports.text.humanize import format_count
-
     show_entries(console, [(model.name, "", [model.sentence])])
     scope = {
         option["option"]: f"{option['help']} (default {option['default']})"
@@ -288,10 +285,6 @@ def _show_model(console: Console, model: Model[Any], args: argparse.Namespace) -
 
 def _show_source(console: Console, model: Model[Any]) -> None:
     """Print the files that define the model's options, transitions and properties."""
-    from rich.text import Text
-
-    from zabcheck.reports.tty.console import print_heading
-
     files = (
         sys.modules[model.scope.__module__].__file__,
         *(
@@ -307,31 +300,18 @@ def _show_source(console: Console, model: Model[Any]) -> None:
 
 def _show_handlers(console: Console) -> None:
     """Print the files with ZooKeeper's protocol, which the model's transitions call."""
-    from rich.text import Text
-
-    from zabcheck.model.zookeeper import protocol
-    from zabcheck.reports.tty.console import print_heading
-
     print_heading(console, "Handlers")
     console.print(Text(f"  {Path(protocol.__file__).parent}/"), soft_wrap=True)
     _show_rows(console, protocol.HANDLER_FILES)
 
 
 def _show_note(console: Console, note: str) -> None:
-    from rich.text import Text
-
-    from zabcheck.reports.tty.console import print_wrapped
-
     console.print()
     print_wrapped(console, Text(note), indent=0)
 
 
 def show_tables(console: Console, introduction: str, tables: dict[str, dict[str, str]]) -> None:
     """Print a sentence, then each of ``tables`` under its title."""
-    from rich.text import Text
-
-    from zabcheck.reports.tty.console import print_wrapped
-
     print_wrapped(console, Text(introduction), indent=0)
     for title, rows in tables.items():
         show_table(console, title, rows)
@@ -339,16 +319,12 @@ def show_tables(console: Console, introduction: str, tables: dict[str, dict[str,
 
 def show_table(console: Console, title: str, rows: dict[str, str]) -> None:
     """Print a titled two-column table of names and descriptions, or nothing if ``rows`` is empty."""
-    from zabcheck.reports.tty.console import print_heading
-
     if rows:
         print_heading(console, title)
         _show_rows(console, rows)
 
 
 def _show_rows(console: Console, rows: dict[str, str]) -> None:
-    from rich.text import Text
-
     name_width = max(map(len, rows), default=0)
     for name, description in rows.items():
         lines = Text(description).wrap(console, max(console.width - name_width - 4, 20)) or [Text()]

@@ -11,17 +11,18 @@ import os
 import sys
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+lazy from pathlib import Path
 
 from zabcheck.checker.errors import CheckerError, UsageError
+lazy from zabcheck.reports.files.atomic_file import OutputFile
+lazy from zabcheck.reports.text.job_log import escape_json, escape_line
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
-    from pathlib import Path
     from typing import BinaryIO, TextIO
 
     from zabcheck.reports.files.atomic_directory import OutputDirectory
-    from zabcheck.reports.files.atomic_file import OutputFile
 
 
 _STDOUT_CLOSED = "cannot write the result: standard output is closed"
@@ -99,8 +100,6 @@ def continue_on_error() -> Iterator[None]:
 
 def print_lines(lines: Iterable[str]) -> bool:
     """Print lines with control characters and workflow commands escaped; return whether they were written."""
-    from zabcheck.reports.text.job_log import escape_line
-
     with open_stdout() as stream:
         stream.writelines(f"{escape_line(line)}\n" for line in lines)
         stream.flush()
@@ -138,11 +137,9 @@ def open_stdout() -> Iterator[TextIO]:
 
 def _redirect_stdout_to_devnull() -> None:
     """Redirect standard output to /dev/null, so that the flush at interpreter exit does not fail again."""
-    try:
+    with suppress(OSError, ValueError):
         if sys.stdout.fileno() == 1:
             os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    except OSError, ValueError:
-        pass
 
 
 def discard_unwritten_stderr() -> None:
@@ -158,8 +155,6 @@ def check_destination(name: str | None, option: str) -> OutputFile | None:
     """Return the output file ``name`` after checking that it is writable, or None if ``option`` was not given."""
     if name is None:
         return None
-    from zabcheck.reports.files.atomic_file import OutputFile
-
     target = OutputFile(name)
     try:
         target.check_writable()
@@ -187,8 +182,6 @@ def require_empty(folder: Path, option: str) -> None:
 @contextmanager
 def open_empty_folder(name: str, option: str) -> Iterator[Path]:
     """Yield the directory ``name``, which must be new or empty. An `OSError` in the block becomes a `UsageError`."""
-    from pathlib import Path
-
     folder = Path(name)
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -227,25 +220,21 @@ def open_stream(target: OutputFile) -> Iterator[BinaryIO]:
     try:
         with target.open() as stream:
             yield _JsonLinesEscaper(stream) if target.is_standard_stream else stream  # type: ignore[misc]
-    except BrokenPipeError:
-        if target.is_standard_output:
-            _redirect_stdout_to_devnull()
     except OSError as error:
         if target.is_standard_output:
             _redirect_stdout_to_devnull()
-        raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
+        if not isinstance(error, BrokenPipeError):
+            raise UsageError(f"cannot write '{target.name}': {_describe_error(error)}") from error
 
 
 class _JsonLinesEscaper:
     """A stream that makes JSON safe to print. Each write must consist of whole lines."""
 
     def __init__(self, stream: BinaryIO) -> None:
-        from zabcheck.reports.text.job_log import escape_json
-
-        self._stream, self._escape = stream, escape_json
+        self._stream = stream
 
     def write(self, lines: bytes) -> None:
-        self._stream.write(self._escape(lines))
+        self._stream.write(escape_json(lines))
 
 
 def _describe_error(error: Exception) -> str:

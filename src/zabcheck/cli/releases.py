@@ -10,6 +10,16 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus
 from zabcheck.cli.listings import list_names
 from zabcheck.cli.report_writer import ReportWriter, add_json_option
+lazy from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED, UNMODELED_BUGS, find_bugs
+lazy from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
+lazy from zabcheck.model.zookeeper.catalog.releases import (
+    describe_releases,
+    list_known_bugs,
+    list_upgrades,
+    sort_by_severity,
+)
+lazy from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, resolve_release
+lazy from zabcheck.reports.commands import releases as report
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,32 +31,24 @@ CATALOG_LIMIT = "The catalog covers selected bugs in election, replication, reco
 
 def show_bugs(name: str | None, writer: ReportWriter, *, full: bool = False) -> int:
     """Describe the bugs that ``name`` refers to, or list those of `NEWEST_RELEASE`, or with ``full`` all."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, UNMODELED
-    from zabcheck.model.zookeeper.catalog.releases import list_known_bugs, sort_by_severity
-    from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE
-    from zabcheck.reports.commands.releases import describe_bug, label_harm, print_bug_details, print_bug_list
-
     if name is None:
-        records = [describe_bug(bug) for bug in sort_by_severity((*BUGS, *UNMODELED))]
-        current = [describe_bug(bug) for bug in list_known_bugs(NEWEST_RELEASE)]
+        records = [report.describe_bug(bug) for bug in sort_by_severity((*BUGS, *UNMODELED))]
+        current = [report.describe_bug(bug) for bug in list_known_bugs(NEWEST_RELEASE)]
         others = [record for record in records if record not in current]
         writer.write_and_show(
             records,
-            lambda console: print_bug_list(console, NEWEST_RELEASE, current, others, full=full),
+            lambda console: report.print_bug_list(console, NEWEST_RELEASE, current, others, full=full),
             names=list_names(records),
         )
         return ExitStatus.HOLDS
-    records = [describe_bug(bug) for bug in resolve_bugs(name)]
-    lines = tuple(f"{bug['name']}: {label_harm(bug)}; {bug['remedy']}" for bug in records)
-    writer.write_and_show(records, lambda console: print_bug_details(console, records), names=lines)
+    records = [report.describe_bug(bug) for bug in resolve_bugs(name)]
+    lines = tuple(f"{bug['name']}: {report.label_harm(bug)}; {bug['remedy']}" for bug in records)
+    writer.write_and_show(records, lambda console: report.print_bug_details(console, records), names=lines)
     return ExitStatus.HOLDS
 
 
 def resolve_bugs(text: str) -> tuple[Bug, ...]:
     """Return the bugs, modeled or not, with this name or JIRA number; raise `UsageError` if there is none."""
-    from zabcheck.model.zookeeper.catalog.bugs import BUGS, MUTANTS, UNMODELED, UNMODELED_BUGS, find_bugs
-    from zabcheck.model.zookeeper.catalog.defects import JIRA_URL
-
     if bugs := find_bugs(text):
         return bugs
     name = f"ZOOKEEPER-{text.upper().removeprefix('ZOOKEEPER-')}"
@@ -66,14 +68,6 @@ def resolve_bugs(text: str) -> tuple[Bug, ...]:
 
 def run_releases(arguments: Sequence[str]) -> int:
     """Run ``zabcheck releases``: compare all releases, or show the known bugs of one."""
-    from zabcheck.model.zookeeper.catalog.releases import (
-        describe_releases,
-        list_known_bugs,
-        list_upgrades,
-    )
-    from zabcheck.model.zookeeper.catalog.versions import resolve_release
-    from zabcheck.reports.commands import releases as report
-
     description = (
         f"Show a ZooKeeper release's known bugs and fix versions, or compare all releases. {CATALOG_LIMIT}"
     )

@@ -19,6 +19,10 @@ from zabcheck.cli.output import print_annotations
 from zabcheck.cli.paths import CommandPaths
 from zabcheck.reports.files.atomic_directory import OutputDirectory
 from zabcheck.reports.files.atomic_file import OutputFile
+lazy from zabcheck.reports.ci_formats.source_location import parse_location
+lazy from zabcheck.reports.ci_formats.suite import Case, Suite
+lazy from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
+lazy from zabcheck.reports.json import encode_with_versions
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -76,11 +80,6 @@ class RequestedReports:
 
         ``trace`` is the run that leads to an exception in a model.
         """
-        from zabcheck.reports.ci_formats.source_location import parse_location
-        from zabcheck.reports.ci_formats.suite import Case, Suite
-        from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
-        from zabcheck.reports.json import encode_with_versions
-
         verdict: Verdict = "mistaken" if status == ExitStatus.BAD_INPUT else "undecided"
         location = LOCATION_PREFIX.match(message)
         case = Case("command", verdict, message, trace, parse_location(location[1]) if location else ())

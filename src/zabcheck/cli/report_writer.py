@@ -24,6 +24,15 @@ from zabcheck.cli.output import (
 )
 from zabcheck.reports.files.atomic_directory import OutputDirectory
 from zabcheck.reports.json import encode_with_versions
+lazy from zabcheck.reports.artifacts import INDEX_NAME, build_evidence_files
+lazy from zabcheck.reports.ci_formats.suite import COPY_RULE, describe_problems, sanitize_details
+lazy from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_annotations
+lazy from zabcheck.reports.diagram.export import EXPORTERS, render_itf
+lazy from zabcheck.reports.diagram.page import render_page
+lazy from zabcheck.reports.diagram.terminal import print_diagram
+lazy from zabcheck.reports.tty.console import create_console
+lazy from zabcheck.reports.tty.summary import print_summary
+lazy from zabcheck.traces import jsonl
 
 if TYPE_CHECKING:
     import argparse
@@ -170,9 +179,6 @@ class ReportWriter:
                 print_warning(warning)
         if not self.prints_text:
             return
-        from zabcheck.reports.tty.console import create_console
-        from zabcheck.reports.tty.summary import print_summary
-
         with open_stdout() as stream:
             console = create_console(stream)
             if self._quiet:
@@ -182,8 +188,6 @@ class ReportWriter:
             else:
                 text(console)
             if self._diagram and page and page.diagram:
-                from zabcheck.reports.diagram.terminal import print_diagram
-
                 print_diagram(console, page.diagram)
 
     def save(self, file: OutputFile, data: bytes) -> None:
@@ -208,18 +212,12 @@ class ReportWriter:
         """Write every requested file. ``events`` produces the events of the trace that ``page`` renders."""
         self.write_json(document)
         if self._github:
-            from zabcheck.reports.ci_formats.writers import render_github_annotations
-
             print_annotations(render_github_annotations(suites))
         for name, file in self._ci.items():
             if file:
-                from zabcheck.reports.ci_formats.writers import RENDERERS
-
                 self.save(file, RENDERERS[name](suites))
         if page and self._html:
-            from zabcheck.reports.diagram.page import render_page as html
-
-            self.save(self._html, html(page))
+            self.save(self._html, render_page(page))
         if page and self._evidence and any(map(_needs_evidence, suites)):
             with continue_on_error():
                 folder = Path(self._evidence.name) if gate_messages.get() is None else None
@@ -232,19 +230,13 @@ class ReportWriter:
                 name = f"the {suffix} file" if self._redact else f"'{file.name}'"
                 print_stderr(f"zabcheck: note: there is no trace to export, so {name} {effect}")
             elif file and suffix in EVENT_FORMATS:
-                from zabcheck.traces import jsonl
-
                 with continue_on_error():
                     with open_stream(file) as stream:
                         jsonl.write(events(), stream)
                     self.written_paths.append(file.name)
             elif file and suffix == ".itf.json" and page and page.diagram and page.diagram.is_model_trace:
-                from zabcheck.reports.diagram.export import render_itf
-
                 self.save(file, render_itf(page.diagram, events()).encode("utf-8", "replace"))
             elif file and page and page.diagram:
-                from zabcheck.reports.diagram.export import EXPORTERS
-
                 self.save(file, EXPORTERS[suffix](page.diagram).encode("utf-8", "replace"))
 
 
@@ -256,8 +248,6 @@ def _needs_evidence(suite: Suite) -> bool:
 
 def _link_to_gate(page: ReportPage) -> ReportPage:
     """Return the report of a gate's check with a link to the index, and with the command that repeats the check."""
-    from zabcheck.reports.artifacts import INDEX_NAME
-
     if (messages := gate_messages.get()) is None:
         return page
     rerun = (
@@ -268,8 +258,6 @@ def _link_to_gate(page: ReportPage) -> ReportPage:
 
 def build_reproducible_suite(build: Callable[[str], Suite], command: str) -> Suite:
     """Return ``build(command)``. The gate adapts the command to its directory, so it gets that separately."""
-    from zabcheck.reports.ci_formats.suite import COPY_RULE, describe_problems, sanitize_details
-
     if (messages := gate_messages.get()) is None:
         return build(command)
     suite = build("")
@@ -296,9 +284,6 @@ def _build_evidence_files(
     folder: Path | None,
 ) -> dict[str, bytes]:
     """Return the files of ``--evidence`` by name: the reports, plus the model trace or the recording's events."""
-    from zabcheck.reports.artifacts import build_evidence_files
-    from zabcheck.traces import jsonl
-
     if page.diagram and page.diagram.is_model_trace:
         return build_evidence_files(suites, page, {"run.json": encode_with_versions(document)}, folder)
     recorded = jsonl.lines(events())

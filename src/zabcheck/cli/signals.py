@@ -16,6 +16,7 @@ from contextlib import suppress
 from os import _exit  # these three by name, because checks of kazoo code replace them
 from time import monotonic, sleep
 from typing import TYPE_CHECKING, Any, Self
+lazy import asyncio
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import request_stop
@@ -60,8 +61,6 @@ class _SignalCounter:
 
 def stop_loop_on_signal(stop: Callable[[], None], kill_children: Callable[[], None] = lambda: None) -> None:
     """Call ``stop`` in the running event loop on a signal. After a second one, exit even if the loop is blocked."""
-    import asyncio
-
     counter = _SignalCounter(merges_repeats=True)
 
     def on_signal(signum: int, _frame: object) -> None:

@@ -20,6 +20,15 @@ from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
 from zabcheck.cli.output import print_lines
 from zabcheck.cli.report_writer import add_json_option
+lazy from zabcheck.cli.ensemble.function_workload import FunctionWorkload
+lazy from zabcheck.cli.ensemble.shell import EnsembleShell
+lazy from zabcheck.cli.ensemble.workload import WorkloadRunner
+lazy from zabcheck.formats.config.java_properties import JavaProperty
+lazy from zabcheck.implementation.local.ensemble import LocalEnsemble
+lazy from zabcheck.implementation.local.layout import EnsembleLayout
+lazy from zabcheck.implementation.security_settings import asks_for_security, refuse_security_settings
+lazy from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS, find_unsupported_settings
+lazy from zabcheck.model_loader import load_client_function
 
 if TYPE_CHECKING:
     from argparse import Namespace
@@ -27,7 +36,6 @@ if TYPE_CHECKING:
 
     from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.cli.paths import CommandPaths
-    from zabcheck.implementation.local.layout import EnsembleLayout
 
 DESCRIPTION = """\
 Start a local ensemble of reference servers, one process each, and print their
@@ -117,9 +125,6 @@ def run(arguments: Sequence[str]) -> int:
         if args.hosts is not None:
             asyncio.run(runner.run_on_hosts(args.hosts, _create_history_dir(args)))
             return runner.validate_and_report()
-    from zabcheck.cli.ensemble.shell import EnsembleShell
-    from zabcheck.implementation.local.ensemble import LocalEnsemble
-
     ensemble = LocalEnsemble(_build_layout(args))
     if args.insecure:
         print_stderr("zabcheck: warning: --insecure: authentication and TLS settings are not enforced")
@@ -129,12 +134,7 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def _create_workload(args: Namespace) -> Workload:
-    from zabcheck.cli.ensemble.workload import WorkloadRunner
-    from zabcheck.model_loader import load_client_function
-
     if work := load_client_function(args.recipe):
-        from zabcheck.cli.ensemble.function_workload import FunctionWorkload
-
         return FunctionWorkload(args, work)
     return WorkloadRunner(args)
 
@@ -218,8 +218,6 @@ def _create_history_dir(args: Namespace) -> Path:
 
 def _build_layout(args: Namespace) -> EnsembleLayout:
     """Return the layout of the ensemble in ``--data``, or of a new one, with the command line's overrides."""
-    from zabcheck.implementation.local.layout import EnsembleLayout
-
     settings = tuple(_parse_setting(setting, insecure=args.insecure) for setting in args.set)
     release, bugs = resolve_release_and_bugs(args)
     names = ("servers", "observers", "client_port", "tick")
@@ -234,10 +232,6 @@ def _build_layout(args: Namespace) -> EnsembleLayout:
 
 def _parse_setting(setting: str, *, insecure: bool = False) -> str:
     """Convert ``--set KEY=VALUE`` to a zoo.cfg line, rejecting settings that the reference server lacks."""
-    from zabcheck.formats.config.java_properties import JavaProperty
-    from zabcheck.implementation.security_settings import asks_for_security, refuse_security_settings
-    from zabcheck.implementation.unsupported_settings import SUPPORTED_KEYS, find_unsupported_settings
-
     key, equals, value = setting.partition("=")
     if not (key and equals and setting.isprintable()):
         raise UsageError(f"--set: expected KEY=VALUE, such as snapCount=1000, got {setting!r}")

@@ -11,12 +11,20 @@ from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_release_options, resolve_release_and_bugs
 from zabcheck.cli.signals import stop_loop_on_signal
+lazy from zabcheck.formats.config.java_properties import load_properties
+lazy from zabcheck.implementation.configuration import parse_configuration
+lazy from zabcheck.implementation.quorum_server import QuorumPeerMain
+lazy from zabcheck.implementation.security_settings import (
+    find_security_settings,
+    format_keys,
+    refuse_security_settings,
+)
+lazy from zabcheck.implementation.standalone import StandaloneServer
+lazy from zabcheck.implementation.unsupported_settings import find_unsupported_settings
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from zabcheck.implementation.quorum_server import QuorumPeerMain
-    from zabcheck.implementation.standalone import StandaloneServer
 
 DESCRIPTION = """\
 Start the reference server, standalone or as a member of an ensemble, until
@@ -53,17 +61,6 @@ def add_insecure_option(parser: CommandParser) -> None:
 def run(arguments: Sequence[str]) -> int:
     """Run a standalone server or an ensemble member until SIGTERM or Ctrl-C."""
     args = build_parser().parse(arguments)
-    from zabcheck.formats.config.java_properties import load_properties
-    from zabcheck.implementation.configuration import parse_configuration
-    from zabcheck.implementation.quorum_server import QuorumPeerMain
-    from zabcheck.implementation.security_settings import (
-        find_security_settings,
-        format_keys,
-        refuse_security_settings,
-    )
-    from zabcheck.implementation.standalone import StandaloneServer
-    from zabcheck.implementation.unsupported_settings import find_unsupported_settings
-
     gc.set_threshold(GC_THRESHOLD)
     path = Path(args.file)
     properties = load_properties(path)

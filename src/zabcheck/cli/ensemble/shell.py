@@ -8,6 +8,11 @@ from contextlib import suppress
 from shlex import quote
 from typing import TYPE_CHECKING
 
+lazy from prompt_toolkit import PromptSession
+lazy from prompt_toolkit.completion import DynamicCompleter, WordCompleter
+lazy from prompt_toolkit.output import create_output
+lazy from prompt_toolkit.patch_stdout import patch_stdout
+
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.ensemble.control_socket import serve_commands
 from zabcheck.cli.ensemble.shell_commands import execute_command, format_status_table, list_completions
@@ -151,10 +156,6 @@ class EnsembleShell:
 
     async def _run_prompt(self) -> None:
         """Read and execute commands at a prompt, with the server status table as its toolbar."""
-        from prompt_toolkit import PromptSession
-        from prompt_toolkit.completion import DynamicCompleter, WordCompleter
-        from prompt_toolkit.output import create_output
-        from prompt_toolkit.patch_stdout import patch_stdout
 
         def get_typed_text() -> str:
             return session.default_buffer.document.text_before_cursor
