@@ -8,7 +8,7 @@ from textwrap import wrap
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.svg import STYLE
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
@@ -91,13 +91,6 @@ def build_search_charts(result: CheckResult) -> tuple[Chart, ...]:
     return tuple(charts)
 
 
-def render_statistics_svg(result: CheckResult) -> str:
-    """Render the search statistics and charts as one standalone SVG file."""
-    return _render_chart_sheet(
-        result.verdict, result.title, list_search_statistics(result), build_search_charts(result)
-    )
-
-
 def _build_bar_chart(title: str, numbers: Sequence[int], x_label: str, unit: str) -> Chart:
     """Chart one vertical bar per number. Tooltips read ``{x_label} 7: 12 {unit}s``."""
     maximum, baseline = max(numbers, default=0) or 1, HEIGHT - BOTTOM_MARGIN
@@ -170,23 +163,21 @@ def _build_horizontal_bar_chart(title: str, numbers: Sequence[tuple[str, int]]) 
     return Chart(title, max(len(numbers) * ROW_HEIGHT, ROW_HEIGHT), "".join(parts))
 
 
-def _render_chart_sheet(
-    title: str, subtitle: str, statistics: Sequence[tuple[str, str]], charts: Sequence[Chart]
-) -> str:
-    """Render a standalone SVG with a title, the statistics, and the charts stacked below them."""
-    parts, y = [f"<style>{STYLE}</style>", render_text(0, 16, sanitize_line(title), "title")], TITLE_HEIGHT
-    for line in wrap(sanitize_line(subtitle), 76):
+def render_statistics_svg(result: CheckResult) -> str:
+    """Render a standalone SVG with the verdict, the search statistics, and the charts stacked below them."""
+    title = sanitize_line(result.verdict)
+    parts, y = [f"<style>{STYLE}</style>", render_text(0, 16, title, "title")], TITLE_HEIGHT
+    for line in wrap(sanitize_line(result.title), 76):
         parts.append(render_text(0, y + 4, line))
         y += 16
-    for name, value in statistics:
+    for name, value in list_search_statistics(result):
         parts += [
             render_text(0, y + 10, name, "soft"),
             render_text(NAME_COLUMN_WIDTH, y + 10, sanitize_line(value)),
         ]
         y += 16
-    for chart in charts:
+    for chart in build_search_charts(result):
         parts.append(render_text(0, y + GAP + 14, chart.title, "title"))
         parts.append(f'<g transform="translate(0,{y + GAP + TITLE_HEIGHT})">{chart.elements}</g>')
         y += GAP + TITLE_HEIGHT + chart.height
-    title_element = f"<title>{escape_text(sanitize_line(title))}</title>"
-    return render_svg_root(WIDTH, y, title_element + "\n".join(parts), label=sanitize_line(title), margin=GAP)
+    return render_svg_root(WIDTH, y, render_title(title) + "\n".join(parts), label=title, margin=GAP)

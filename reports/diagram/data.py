@@ -70,6 +70,10 @@ class Arrow:
     ended: int | None  # the row that removed it from its channel; None if it is still in transit
     received: bool  # a message that ended without being received was lost
 
+    @property
+    def has_both_ends(self) -> bool:
+        return self.sender is not None and self.receiver is not None
+
 
 @dataclass(frozen=True)
 class BaselineDiff:

@@ -9,13 +9,13 @@ import textwrap
 from importlib import resources
 from itertools import combinations
 from typing import TYPE_CHECKING
+from xml.sax.saxutils import quoteattr
 
 from zabcheck.reports.diagram.xml import (
-    escape_text,
-    quote_attribute,
     render_element,
     render_svg_root,
     render_text,
+    render_title,
 )
 from zabcheck.reports.text.lifecycle import format_actor
 from zabcheck.reports.text.sanitize import sanitize_line
@@ -308,7 +308,7 @@ def _render_entry(entry: EntryView, width: int, *, is_removed: bool = False) -> 
     css_class = "removed" if is_removed else "disk" if entry.is_on_disk else "memory"
     tooltip = sanitize_line(f"transaction {entry.zxid}, value {entry.value}")
     parts = [
-        f"<title>{escape_text(tooltip)}</title>",
+        render_title(tooltip),
         *_render_cell(
             entry.zxid + " ✓" * entry.is_committed,
             place,
@@ -353,13 +353,13 @@ def _render_control(control: Control, css_class: str, parts: Iterable[str]) -> s
     """Wrap ``parts`` in an element that takes the control's step when it is clicked."""
     words = sanitize_line(control.words)
     return (
-        f'<g class="{css_class}" role="button" tabindex="0" data-step={quote_attribute(control.step)}>'
-        f"<title>{escape_text(words)}</title>{''.join(parts)}</g>"
+        f'<g class="{css_class}" role="button" tabindex="0" data-step={quoteattr(control.step)}>'
+        f"{render_title(words)}{''.join(parts)}</g>"
     )
 
 
 def _render_group(css_class: str, parts: Iterable[str], **data: str) -> str:
-    attributes = "".join(f" data-{name}={quote_attribute(value)}" for name, value in data.items())
+    attributes = "".join(f" data-{name}={quoteattr(value)}" for name, value in data.items())
     return f'<g class="{css_class}"{attributes}>{"".join(parts)}</g>'
 
 

@@ -74,7 +74,7 @@ def render_mermaid(diagram: Diagram) -> str:
         lines.append(f"    Note over {_format_participant_range(diagram, lanes)}: {text}")
 
     def add_arrows(ended: int | None) -> None:
-        arrows = (arrow for arrow in diagram.arrows if arrow.ended == ended and _has_both_endpoints(arrow))
+        arrows = (arrow for arrow in diagram.arrows if arrow.ended == ended and arrow.has_both_ends)
         lines.extend(map(_format_mermaid_arrow, arrows))
 
     has_cycle = diagram.cycle_from is not None and not diagram.ends_in_stuttering
@@ -100,10 +100,6 @@ def render_mermaid(diagram: Diagram) -> str:
 def _wrap_mermaid_text(text: str) -> str:
     """Escape ``text`` and wrap it with ``<br/>``."""
     return "<br/>".join(map(_escape_mermaid, textwrap.wrap(text, MAX_MERMAID_TEXT)))
-
-
-def _has_both_endpoints(arrow: Arrow) -> bool:
-    return arrow.sender is not None and arrow.receiver is not None
 
 
 def _format_mermaid_arrow(arrow: Arrow) -> str:
@@ -140,12 +136,13 @@ def render_shiviz(diagram: Diagram) -> str:
     lines = [SHIVIZ_PATTERN, ""]
     for number, row in enumerate(diagram.rows, 1):
         senders = {arrow.sender for arrow in diagram.arrows if arrow.sent == number}
-        receivers = {arrow.receiver for arrow in diagram.arrows if arrow.ended == number and arrow.received}
+        arrived = [arrow for arrow in diagram.arrows if arrow.ended == number and arrow.received]
+        receivers = {arrow.receiver for arrow in arrived}
         lanes = sorted({*row.lanes, *(lane for lane in senders | receivers if lane is not None)})
         for host in [hosts[lane] for lane in lanes] or ["environment"]:
             clock = clocks.setdefault(host, {})
-            for arrow in diagram.arrows:
-                if arrow.ended == number and arrow.received and _get_host(hosts, arrow.receiver) == host:
+            for arrow in arrived:
+                if arrow.receiver is not None and hosts[arrow.receiver] == host:
                     for other, time in sent.get((arrow.sent, arrow.sender), {}).items():
                         clock[other] = max(clock.get(other, 0), time)
             clock[host] = clock.get(host, 0) + 1
@@ -156,10 +153,6 @@ def render_shiviz(diagram: Diagram) -> str:
         for lane in senders - {None}:
             sent[number, lane] = dict(clocks[hosts[lane]]) if lane is not None else {}
     return "\n".join(lines) + "\n"
-
-
-def _get_host(hosts: list[str], lane: int | None) -> str | None:
-    return None if lane is None else hosts[lane]
 
 
 def render_ensemble_svg(diagram: Diagram) -> str:

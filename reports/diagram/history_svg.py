@@ -9,7 +9,7 @@ import math
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
 from zabcheck.reports.text.linearization import format_operation
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
@@ -74,7 +74,7 @@ def render_history_svg(check: HistoryCheck | None) -> str:
                 else "other"
             )
             start, end = spans[operation]
-            title = f"<title>{escape_text(f'{format_operation(operation)}, {sanitize_line(operation.at)}')}</title>"
+            title = render_title(f"{format_operation(operation)}, {sanitize_line(operation.at)}")
             css_class = kind + " unknown" * (not operation.is_acknowledged)
             size = {"width": round(end - start, 1), "height": BAR_HEIGHT}
             elements += (

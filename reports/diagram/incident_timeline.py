@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.timeline import (
     describe_bursts,
@@ -101,7 +101,7 @@ class _TimelineRenderer:
         if span[1] < self._start or span[0] > self._end or key in self._drawn:
             return ""
         self._drawn.add(key)
-        title = f"<title>{escape_text(sanitize_line(f'{format_period(*span)}: {tooltip}'))}</title>"
+        title = render_title(sanitize_line(f"{format_period(*span)}: {tooltip}"))
         return render_element("rect", css_class, title, x=left, y=y, width=width, height=height)
 
     def _render_label(self, time: float, y: float, text: str, css_class: str) -> str:

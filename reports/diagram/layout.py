@@ -155,7 +155,7 @@ def _route_messages(diagram: Diagram) -> Iterator[Route]:
     busy_until: dict[tuple[int, int], list[int]] = defaultdict(list)  # by lane and side: each slot's last row
     for arrow in diagram.arrows:
         sender = arrow.receiver if arrow.sender is None else arrow.sender
-        if sender is None or (arrow.received and None in (arrow.sender, arrow.receiver)):
+        if sender is None or (arrow.received and not arrow.has_both_ends):
             continue
         receiver = sender if arrow.receiver is None else arrow.receiver
         side = -1 if receiver < sender or 0 < sender == len(diagram.lanes) - 1 else 1

@@ -12,9 +12,10 @@ import textwrap
 from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING
+from xml.sax.saxutils import escape
 
 from zabcheck.checker.result import Standing
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text
 from zabcheck.reports.text.lifecycle import (
     EXPECTED_LABEL,
     describe_lifecycle_events,
@@ -265,7 +266,7 @@ class _LifecycleRenderer:
             fit = {"textLength": width - 2 * BADGE_PADDING, "lengthAdjust": "spacingAndGlyphs"}
             position = {"x": left + width / 2, "y": y + LINE_HEIGHT * index + 12.5}
             attributes = position | fit if is_too_wide else position
-            self._parts.append(render_element("text", f"pill {css_class}", escape_text(line), **attributes))
+            self._parts.append(render_element("text", f"pill {css_class}", escape(line), **attributes))
 
     def _draw_status_line(self, status: str, css_class: str) -> None:
         """Draw a line across all lanes that marks a change of the subject's global status, such as "committed"."""

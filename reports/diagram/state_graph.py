@@ -11,7 +11,7 @@ import networkx as nx
 from zabcheck.format_versions import EXPORT
 from zabcheck.reports.diagram import xml
 from zabcheck.reports.diagram.svg import STYLE
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_text
+from zabcheck.reports.diagram.xml import render_element, render_text, render_title
 from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.reports.tty.trace import FieldLabels
@@ -93,7 +93,7 @@ def render_svg(graph: StateGraph) -> str:
     layout = _LayeredLayout(graph)
     title = f"State graph of {graph.model}: {len(graph.nodes)} nodes, {len(graph.edges)} edges"
     parts = [
-        f"<title>{escape_text(sanitize_line(title))}</title><style>{STYLE}</style>",
+        f"{render_title(sanitize_line(title))}<style>{STYLE}</style>",
         *layout.render_elements(),
     ]
     return xml.render_svg_root(layout.width, layout.height, "".join(parts), label=sanitize_line(title))
@@ -105,19 +105,9 @@ class _LayeredLayout:
     def __init__(self, graph: StateGraph) -> None:
         self._graph = graph
         self._labels = build_node_labels(graph)
-        self._node_width = max(
-            (
-                MIN_NODE_WIDTH,
-                *(
-                    min(len(line), 32) * CHAR_WIDTH + 12
-                    for label_lines in self._labels
-                    for line in label_lines
-                ),
-            )
-        )
-        self._node_height = max(
-            (MIN_NODE_HEIGHT, *(13 * len(label_lines) + 8 for label_lines in self._labels))
-        )
+        longest = max((len(line) for lines in self._labels for line in lines), default=0)
+        self._node_width = max(MIN_NODE_WIDTH, min(longest, 32) * CHAR_WIDTH + 12)
+        self._node_height = max(MIN_NODE_HEIGHT, 13 * max(map(len, self._labels)) + 8)
         levels: dict[int, list[int]] = {}
         for index, node in enumerate(graph.nodes):
             levels.setdefault(node.level, []).append(index)
@@ -167,7 +157,7 @@ class _LayeredLayout:
         y, end_y = y + (self._node_height if forward else 0), end_y + (0 if forward else self._node_height)
         bend = (end_y - y) / 2 if forward else 30
         path = f"M{x:g},{y:g} C{x:g},{y + bend:g} {end_x:g},{end_y - bend:g} {end_x:g},{end_y:g}"
-        tooltip = f"<title>{escape_text(sanitize_line(', '.join(names)))}</title>"
+        tooltip = render_title(sanitize_line(", ".join(names)))
         css_class = "loop" if is_fault else "move" if forward else "move lost"
         head = render_element("circle", "head", cx=f"{end_x:g}", cy=f"{end_y:g}", r=2)
         return render_element("path", css_class, tooltip, d=path) + head
@@ -178,7 +168,7 @@ class _LayeredLayout:
         facts += [f"{name} is false" for name in node.false]
         facts += [f"{name} = {value}" for name, value in node.fields]
         tooltip_text = "\n".join(map(sanitize_line, facts))
-        tooltip = f"<title>{escape_text(tooltip_text)}</title>"
+        tooltip = render_title(tooltip_text)
         css_class = "band fault box" if node.false else "disk box" if node.level == 1 else "band box"
         size = {"width": f"{self._node_width:g}", "height": f"{self._node_height:g}"}
         box = render_element(

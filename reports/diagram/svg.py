@@ -10,7 +10,7 @@ from importlib import resources
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.layout import CHAR_WIDTH, LaneLayout
-from zabcheck.reports.diagram.xml import escape_text, render_element, render_svg_root, render_text
+from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
@@ -164,7 +164,7 @@ class _SequenceRenderer:
         arrow, side, x = route.arrow, route.side, self._lane_x(route.sender)
         begin, end = self._row_y(arrow.sent) if arrow.sent else HEADER_HEIGHT - 8, self._row_y(route.last_row)
         slot_x = x + side * route.offset
-        tooltip = f"<title>{escape_text(arrow.text)}</title>"
+        tooltip = render_title(arrow.text)
         if arrow.received:
             direction = side if route.crosses else -side
             tip = self._lane_x(route.receiver) - direction * 7
@@ -220,7 +220,7 @@ class _SequenceRenderer:
             render_element("circle", "node", cx=self._lane_x(lane), cy=y, r=3)
             for lane in sorted(senders - set(row.lanes))
         ]
-        tooltip = f"<title>{escape_text(f'{number} {row.name} {row.detail}')}</title>"
+        tooltip = render_title(f"{number} {row.name} {row.detail}")
         parts.append(
             render_element(
                 "rect", "hit", tooltip, x=0, y=y - ROW_HEIGHT // 2, width=self.width, height=ROW_HEIGHT
@@ -262,7 +262,7 @@ class _SequenceRenderer:
         left = self._lane_x(lane) + (12 if -1 in (arrivals or departures) else -22)
         top = self._row_y(number) - 6
         body = f"M{left},{top + 2.5} V{top + 9} A5,2.4 0 0 0 {left + 10},{top + 9} V{top + 2.5}"
-        tooltip = f"<title>{escape_text('Written to disk: ' + ', '.join(row.durable_writes))}</title>"
+        tooltip = render_title("Written to disk: " + ", ".join(row.durable_writes))
         lid = render_element("ellipse", "disk", cx=left + 5, cy=top + 2.5, rx=5, ry=2.4)
         return f'<g class="write">{render_element("path", "disk", tooltip, d=body)}{lid}</g>'
 

@@ -80,7 +80,7 @@ class _TextRenderer:
         arrived = [
             arrow
             for arrow in self._diagram.arrows
-            if arrow.ended == number and arrow.received and None not in (arrow.sender, arrow.receiver)
+            if arrow.ended == number and arrow.received and arrow.has_both_ends
         ]
         cells = self._draw_lifelines(row)
         if row.is_shared:

@@ -1,4 +1,4 @@
-"""Builders for SVG elements. All text from models and recordings is escaped through this module."""
+"""Builders for SVG elements."""
 
 from __future__ import annotations
 
@@ -7,14 +7,9 @@ from xml.sax.saxutils import escape, quoteattr
 from zabcheck.format_versions import EXPORT
 
 
-def escape_text(content: str) -> str:
-    """Escape ``content`` for use between XML tags."""
-    return escape(content)
-
-
-def quote_attribute(value: str) -> str:
-    """Escape ``value`` and put it in quotes."""
-    return quoteattr(value)
+def render_title(text: str) -> str:
+    """Render an escaped ``<title>``, which a browser shows as the tooltip of its parent."""
+    return f"<title>{escape(text)}</title>"
 
 
 def render_element(tag: str, css_class: str, content: str = "", **attributes: str | float) -> str:
@@ -29,9 +24,7 @@ def render_element(tag: str, css_class: str, content: str = "", **attributes: st
 
 def render_text(x: float, y: float, content: str, css_class: str = "", *, anchor: str = "start") -> str:
     """Render an escaped ``<text>`` element. ``anchor`` is the SVG ``text-anchor``."""
-    return (
-        f'<text class="{css_class}" x="{x:g}" y="{y:g}" text-anchor="{anchor}">{escape_text(content)}</text>'
-    )
+    return f'<text class="{css_class}" x="{x:g}" y="{y:g}" text-anchor="{anchor}">{escape(content)}</text>'
 
 
 def render_svg_root(

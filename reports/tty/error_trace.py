@@ -1,4 +1,4 @@
-"""Prints the run that leads to an exception in a model: its steps, its last state and the Python lines."""
+"""Formats the run that leads to an exception in a model: its steps, its last state and the Python lines."""
 
 from __future__ import annotations
 
@@ -13,13 +13,12 @@ from zabcheck.reports.tty.console import create_console, print_wrapped
 from zabcheck.reports.tty.trace import StepPrinter, format_arguments, print_fields_of_state
 
 if TYPE_CHECKING:
-    from rich.console import Console
-
     from zabcheck.checker.result import ErrorTrace
 
 
-def print_error_trace(console: Console, trace: ErrorTrace, *, is_verbose: bool = False) -> None:
-    """Print ``trace``. The middle of a long one is folded unless ``is_verbose`` is set."""
+def format_error_trace(trace: ErrorTrace, *, is_verbose: bool = False) -> str:
+    """Format ``trace``. The middle of a long one is folded unless ``is_verbose`` is set."""
+    console = create_console(text := StringIO())
     steps, initial = trace.run.steps, trace.run.initial
     total = len(steps) + bool(trace.step)
     if total:
@@ -38,10 +37,4 @@ def print_error_trace(console: Console, trace: ErrorTrace, *, is_verbose: bool =
         console.print(Text(sanitize_line(f"{frame.where}, in {frame.function}:")), soft_wrap=True)
         if frame.code:
             console.print(Text(f"  {sanitize_line(frame.code)}"), soft_wrap=True)
-
-
-def format_error_trace(trace: ErrorTrace, *, is_verbose: bool = False) -> str:
-    """Return the text that `print_error_trace` prints."""
-    text = StringIO()
-    print_error_trace(create_console(text), trace, is_verbose=is_verbose)
     return text.getvalue().rstrip("\n")
