@@ -9,8 +9,6 @@ A learner that is more than 500 transactions behind gets a DIFF only if the log 
 ``extendedTypesEnabled=true`` limits server ids to 254.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Logs the connections that a server drops, at a bounded rate, so that a flood cannot fill the disk."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import TYPE_CHECKING
 

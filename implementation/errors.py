@@ -1,7 +1,5 @@
 """Fatal server errors."""
 
-from __future__ import annotations
-
 from zabcheck.checker import UsageError
 
 

@@ -1,7 +1,5 @@
 """The configuration of a quorum peer: server id, membership and tick limits (``QuorumPeerConfig``)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

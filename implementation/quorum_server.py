@@ -3,8 +3,6 @@
 Client sessions are accepted only while the peer is serving.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from functools import partial

@@ -5,8 +5,6 @@ applies the resulting `TxnEntry` to the `StateMachine` (the database). The two s
 keeps protocol decisions out of the client code.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from zabcheck.formats.config.config_string import decode_reconfig_body

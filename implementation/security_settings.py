@@ -5,8 +5,6 @@ key in the wrong case, or ``yes`` for ``true``. Settings that only grant access 
 configure a disabled feature (``ssl.keyStore.location``) weaken nothing when they are ignored.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

@@ -4,8 +4,6 @@ There is no consensus: transactions are ordered by arrival. A transaction is app
 is durable. All transactions that arrive during one fsync share the next one (group commit).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from functools import partial

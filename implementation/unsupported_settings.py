@@ -1,7 +1,5 @@
 """Detects ``zoo.cfg`` settings that the reference server ignores, so that the user can be warned."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.zoo_cfg import MEMBERSHIP_PREFIXES

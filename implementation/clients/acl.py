@@ -4,8 +4,6 @@ Follows ``ZooKeeperServer.checkACL``, ``PrepRequestProcessor.fixupACL`` and the 
 and ``digest`` schemes. Other schemes need additional setup in ZooKeeper and are rejected as unknown.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64encode
 from hashlib import sha1

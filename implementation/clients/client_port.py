@@ -1,7 +1,5 @@
 """The client port: accepts connections, attaches them to sessions and routes responses to pending requests."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter, defaultdict, deque

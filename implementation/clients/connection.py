@@ -5,8 +5,6 @@ Responses are sent in request order. A read waits until the same client's earlie
 has 1,000 pending requests, 8 MiB of them, or too many unread responses.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from dataclasses import dataclass

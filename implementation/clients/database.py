@@ -1,7 +1,5 @@
 """The replicated database: the data tree, the session table, and the application of transactions (``ZKDatabase``)."""
 
-from __future__ import annotations
-
 import time
 from itertools import chain
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The four-letter administrative commands (``org.apache.zookeeper.server.command``)."""
 
-from __future__ import annotations
-
 import platform
 import resource
 from pathlib import Path

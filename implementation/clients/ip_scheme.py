@@ -3,8 +3,6 @@
 Java's integer parser accepts a sign, leading zeros and non-ASCII digits, so `ipaddress` cannot be used for ACLs.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from ipaddress import IPv6Address
 from typing import NamedTuple

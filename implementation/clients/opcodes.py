@@ -1,7 +1,5 @@
 """Constants of the client protocol: opcodes, create modes, permissions and event types."""
 
-from __future__ import annotations
-
 from enum import IntEnum, IntFlag
 
 

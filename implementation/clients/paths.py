@@ -1,7 +1,5 @@
 """Parsing and validation of znode paths (``PathUtils``)."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ processor therefore overlays the tree with the *outstanding changes*: the state 
 once all prepared transactions are applied.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING, NamedTuple
 

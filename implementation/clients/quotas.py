@@ -3,8 +3,6 @@
 Quotas are not enforced. ZooKeeper enforces them only if ``enforceQuota`` is set.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

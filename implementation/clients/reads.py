@@ -3,8 +3,6 @@
 This is the part of ``FinalRequestProcessor.processRequest`` that does not involve transactions.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute

@@ -5,8 +5,6 @@ Most requests have the same fields as their transaction and reuse its class; a d
 version.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

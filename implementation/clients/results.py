@@ -1,7 +1,5 @@
 """The results of applied transactions and their encoding as client responses (``FinalRequestProcessor``)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from zabcheck.formats import jute

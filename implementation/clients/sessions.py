@@ -3,8 +3,6 @@
 Only the leader expires sessions, by proposing ``closeSession``. Learners just report client activity to it.
 """
 
-from __future__ import annotations
-
 from itertools import count
 from typing import TYPE_CHECKING
 

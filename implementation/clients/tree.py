@@ -1,7 +1,5 @@
 """The reference server's data tree, which adds watches, quotas and snapshots to `BaseDataTree`."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute

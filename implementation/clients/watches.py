@@ -3,8 +3,6 @@
 A standard watch fires once. A persistent watch stays registered, and a recursive one also fires for descendants.
 """
 
-from __future__ import annotations
-
 from enum import IntFlag
 from typing import TYPE_CHECKING, Protocol
 

@@ -1,7 +1,5 @@
 """Directory operations: fsync, atomic file replacement and locking."""
 
-from __future__ import annotations
-
 import fcntl
 import os
 from typing import TYPE_CHECKING

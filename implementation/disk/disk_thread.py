@@ -1,7 +1,5 @@
 """Runs disk writes off the event loop, and batches log writes for group commit."""
 
-from __future__ import annotations
-
 import asyncio
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING

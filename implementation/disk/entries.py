@@ -1,7 +1,5 @@
 """Converts between the model's `Txn`, whose value is a `TxnEntry`, and the bytes of a log record or PROPOSAL."""
 
-from __future__ import annotations
-
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.transactions import TXN_HEADER
 from zabcheck.formats.zxids import MAX_EPOCH, pack_zxid, unpack_zxid

@@ -5,8 +5,6 @@ durable only once `TransactionLog.commit` returns. After a restart, appends go t
 always the last one in its file.
 """
 
-from __future__ import annotations
-
 import os
 from itertools import dropwhile
 from typing import TYPE_CHECKING

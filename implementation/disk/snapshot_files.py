@@ -4,8 +4,6 @@ The database serializes the body; this module adds the header and the seal. No d
 a single seal.
 """
 
-from __future__ import annotations
-
 import random
 from itertools import chain
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 All methods block. Appends, truncations, snapshots and epoch updates are durable when the call returns.
 """
 
-from __future__ import annotations
-
 import os
 from collections import deque
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The model chooses between DIFF and TRUNC from at most three records. The rest ar
 sent, as with ``ZKDatabase.getProposalsFromTxnLog`` and ``TxnLogProposalIterator``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Runs Apache ZooKeeper servers as a `LocalEnsemble`, with the same layout and fault injection."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Finds and checks the jar files of an Apache ZooKeeper build."""
 
-from __future__ import annotations
-
 import os
 import re
 import zlib

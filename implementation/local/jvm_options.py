@@ -3,8 +3,6 @@
 A server's flags and a production host's environment often have such options.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

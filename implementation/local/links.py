@@ -1,7 +1,5 @@
 """A blocking interface to the ensemble's proxy, for callers that do not run an event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import resource
 import threading

@@ -4,8 +4,6 @@ Payloads and timestamps are real. The TCP headers are synthesized as if the two 
 ``zabcheck validate`` and Wireshark read the file like any other capture.
 """
 
-from __future__ import annotations
-
 import socket
 from typing import TYPE_CHECKING
 

@@ -8,8 +8,6 @@ During a partition, connections go silent. Pending bytes arrive after it heals, 
 ensemble with ``reconfigEnabled=true`` has no proxy.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, suppress
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ unless either side has closed the connection by then. A connection that is opene
 never reaches the destination.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, suppress
 from functools import partial

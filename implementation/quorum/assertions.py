@@ -7,8 +7,6 @@ continues. In a server without bugs, a failure means that a peer has violated th
 The server closes the connection to such a peer. An expected failure is traced as an ``alarm`` event.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The dependencies shared by the leader and learner roles."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 `zabcheck.model.zookeeper.protocol.election` contains the election logic.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Persists a server's committed and last seen configurations in the dynamic configuration files."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config import dynamic_files

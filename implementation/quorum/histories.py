@@ -6,8 +6,6 @@ a leader synchronizes learners; the evicted prefix is represented by its last zx
 built lazily, so appending takes amortized constant time.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from contextlib import contextmanager
 from functools import partial

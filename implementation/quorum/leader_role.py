@@ -4,8 +4,6 @@
 ``LearnerHandler`` and ``LeaderZooKeeperServer``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

@@ -4,8 +4,6 @@
 ``Follower``, ``Observer`` and ``LearnerZooKeeperServer``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict, deque
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Buffers a server's outgoing messages until the state that they report is durable."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.wire.quorum_packets import append_signature

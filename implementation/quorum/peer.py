@@ -7,8 +7,6 @@ model's handlers, then makes the resulting state durable, and only then flushes 
 All protocol decisions are the model's. This module decides only when a timeout has expired.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from functools import partial

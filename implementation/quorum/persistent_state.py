@@ -1,7 +1,5 @@
 """Builds the model's server state on top of real files, the database and a trace."""
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Mutable replacements for the model's tuple-based queues, with constant-time operations."""
 
-from __future__ import annotations
-
 from collections import OrderedDict, deque
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@
 rest of the ``reconfig`` case in ``PrepRequestProcessor.pRequest2Txn``.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

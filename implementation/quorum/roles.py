@@ -1,7 +1,5 @@
 """Selects the active role object, and starts and stops client service as the protocol phase changes."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import pack_zxid

@@ -1,7 +1,5 @@
 """Schedules the model's internal steps, which ZooKeeper performs on its own threads, and the handling of packets."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.primitives import NotEnabled

@@ -3,8 +3,6 @@
 The model's handlers determine what happens when a timeout expires.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ peers observed. The files are not fsynced, so a machine failure can lose events.
 ensemble's membership, because earlier segments may have been deleted.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any, BinaryIO
 

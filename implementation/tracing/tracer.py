@@ -3,8 +3,6 @@
 The tracer never modifies the server state.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.transactions import fingerprint_txn

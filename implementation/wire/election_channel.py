@@ -7,8 +7,6 @@ Only the latest vote for each peer is queued. The last vote sent is repeated on 
 one may have lost it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Converts between the model's `Notification` and the `VoteMessage` of the election port."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from zabcheck.formats.config import config_string

@@ -4,8 +4,6 @@ Received packets stay queued until the server can handle them; for example, a le
 Reading pauses while the queue is full.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

@@ -4,8 +4,6 @@ Most messages are the model's. The *auxiliary* messages defined here play no par
 revalidation and ``sync`` responses. Forwarded client requests are auxiliary too.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

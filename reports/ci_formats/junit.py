@@ -1,7 +1,5 @@
 """JUnit XML output, in the dialect that Jenkins and GitLab read."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET

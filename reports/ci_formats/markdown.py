@@ -1,7 +1,5 @@
 """Markdown output for CI job summaries. Failures come first; passed and skipped cases are condensed."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """SARIF 2.1.0 output. It follows the rules of GitHub code scanning, which rejects a file for one invalid result."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from functools import lru_cache

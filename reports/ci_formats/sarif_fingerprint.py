@@ -5,8 +5,6 @@ supply them. The fingerprint is a polynomial hash of the 100 characters from the
 tabs (``fingerprints.ts`` in that action).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from typing import TYPE_CHECKING

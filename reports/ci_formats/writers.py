@@ -1,7 +1,5 @@
 """The table of CI file formats, and GitHub annotations."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.ci_formats.junit import render_junit

@@ -1,7 +1,5 @@
 """Statistics and SVG charts of a search. They exclude timings, so they are reproducible."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from textwrap import wrap

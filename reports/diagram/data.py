@@ -4,8 +4,6 @@ All text is sanitized (`reports.text.sanitize`) but not escaped. Rows are number
 state. Lanes are indices into `Diagram.lanes`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 

@@ -3,8 +3,6 @@
 Every mark has a word or a symbol as well as a color.
 """
 
-from __future__ import annotations
-
 import textwrap
 from importlib import resources
 from itertools import combinations

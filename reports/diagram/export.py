@@ -1,7 +1,5 @@
 """Export of sequence diagrams as SVG, Mermaid, ShiViz and ITF."""
 
-from __future__ import annotations
-
 import json
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """Builds the sequence diagram of a recording from the events that are relevant to its findings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

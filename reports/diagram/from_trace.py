@@ -1,7 +1,5 @@
 """Builds sequence diagrams of model traces: counterexamples, witnesses and scripted scenarios."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import format_chosen

@@ -3,8 +3,6 @@
 The horizontal axis gives the order of these events, not their times, so that every bar has room for its label.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from typing import TYPE_CHECKING

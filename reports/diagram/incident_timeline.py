@@ -1,7 +1,5 @@
 """Draws the incident timeline for the HTML report: one lane per server, with the leaderless intervals across them."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

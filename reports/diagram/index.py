@@ -1,7 +1,5 @@
 """The index page of a gate's evidence directory, which lists every check that did not pass."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 

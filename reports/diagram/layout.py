@@ -4,8 +4,6 @@ The gap between two lanes is as wide as its labels need, so idle lanes leave roo
 fit the diagram's width on one line they take two, and only then are they abbreviated.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import defaultdict

@@ -5,8 +5,6 @@ ribbon says where the actor holds the subject, such as "on disk". With its title
 behaviour, the diagram can be attached to an issue without further explanation.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from dataclasses import dataclass

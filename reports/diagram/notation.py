@@ -1,7 +1,5 @@
 """The legend for state values, such as ``⟨1.1=-1⟩``. A page explains only the notation that its values use."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

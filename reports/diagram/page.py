@@ -4,8 +4,6 @@ The style sheets and scripts are inlined, and the Content Security Policy allows
 recording therefore cannot run code, load resources or send data.
 """
 
-from __future__ import annotations
-
 import base64
 import dataclasses
 import hashlib

@@ -1,7 +1,5 @@
 """Export of state graphs as GraphML, JSON, DOT and SVG."""
 
-from __future__ import annotations
-
 import io
 import json
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ A message runs down beside its sender's lane and crosses over in the row that re
 incoming messages regardless of their delay, and labels never overlap.
 """
 
-from __future__ import annotations
-
 from importlib import resources
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Renders a sequence diagram as text: one column per lane, one line per step, and arrows for received messages."""
 
-from __future__ import annotations
-
 from textwrap import wrap
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Builders for SVG elements."""
 
-from __future__ import annotations
-
 from xml.sax.saxutils import escape, quoteattr
 
 from zabcheck.format_versions import EXPORT

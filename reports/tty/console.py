@@ -4,8 +4,6 @@ Colour, width and cursor control follow the terminal and ``NO_COLOR``; pipes and
 functions shorten long text. The console itself escapes control characters and workflow commands.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from typing import TYPE_CHECKING, TextIO

@@ -1,7 +1,5 @@
 """Formats the run that leads to an exception in a model: its steps, its last state and the Python lines."""
 
-from __future__ import annotations
-
 from io import StringIO
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 A reporter is a context manager that is called with each `Progress`. Write errors disable it instead of propagating.
 """
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from typing import TYPE_CHECKING, Self, TextIO

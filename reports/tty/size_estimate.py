@@ -5,8 +5,6 @@ logarithm of the ratio between consecutive levels usually falls linearly. Extrap
 predicts the remaining states to within a factor of about two.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The order is verdict, details, body, caveats, statistics, and suggested commands
 ``--quiet`` prints only the verdict line.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Prints model traces: the steps with their state changes, and the violated or reached property."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

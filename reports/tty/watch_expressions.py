@@ -5,8 +5,6 @@ model code runs, and an operation whose result the text does not determine is an
 ``diagram/expression.js`` implements the same language for HTML reports and must agree with this one.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from typing import TYPE_CHECKING

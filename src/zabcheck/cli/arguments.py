@@ -4,8 +4,6 @@ Each field of a model's scope is an option, so the options are unknown until the
 therefore read in two passes: the first finds the model, and the second parses with that model's scope options.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import shlex

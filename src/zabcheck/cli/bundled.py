@@ -1,7 +1,5 @@
 """Tells the user when a command reads a bundled example in place of a missing path."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.exit_status import print_stderr

@@ -3,8 +3,6 @@
 The script embeds every name, so completing a word starts no Python process.
 """
 
-from __future__ import annotations
-
 import argparse
 from importlib import import_module
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """``zabcheck demo``: run a bundled example, which is a recording, a known bug or a scripted scenario."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

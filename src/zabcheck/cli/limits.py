@@ -3,8 +3,6 @@
 A phase that has a partial result reports it. Any other phase ends the command with `CommandStopped`.
 """
 
-from __future__ import annotations
-
 import argparse
 from contextlib import suppress
 from functools import wraps

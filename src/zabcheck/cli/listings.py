@@ -1,7 +1,5 @@
 """The listing commands ``zabcheck models``, ``properties`` and ``variants``."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

@@ -3,8 +3,6 @@
 Only built-in modules are imported before `KeyboardInterrupt` is handled, so that Ctrl-C never prints a traceback.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import sys

@@ -3,8 +3,6 @@
 While a command runs, a failure of one output is deferred, so that the result still reaches the other outputs.
 """
 
-from __future__ import annotations
-
 import codecs
 import io
 import os

@@ -18,8 +18,6 @@ Option                                                  May replace
 A pipe or a device is always written. `classify_file` decides which empty and placeholder files may be replaced.
 """
 
-from __future__ import annotations
-
 import os
 from contextlib import suppress
 from itertools import combinations

@@ -1,7 +1,5 @@
 """``zabcheck bugs`` and ``zabcheck releases``, which present the catalog of known ZooKeeper bugs."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError

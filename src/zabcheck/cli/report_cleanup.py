@@ -6,8 +6,6 @@ Outputs without a verdict, such as regression tests, recordings and checkpoints,
 No file may be touched before `overwrite.require_safe_outputs` has accepted the paths.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import suppress

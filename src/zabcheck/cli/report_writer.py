@@ -1,7 +1,5 @@
 """The output options of the commands, and the writer that produces terminal text, JSON, CI reports and diagrams."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType

@@ -7,8 +7,6 @@ ends it at once.
 SIGTERM is handled like SIGINT so that an external timeout still yields the partial result.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import threading

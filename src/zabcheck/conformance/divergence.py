@@ -1,7 +1,5 @@
 """The ways in which Apache ZooKeeper can diverge from the model during a replay."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

@@ -5,8 +5,6 @@ and coarse discovery only join fine steps, so they expand exactly. With fine sto
 with other packets, and an abstract election has no steps in common with a real one. `Alignment` searches for those.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 It can interrupt three steps. The scripts in ``docs/found`` show other interruptions on real servers.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.evaluator import PathStep

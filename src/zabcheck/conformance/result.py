@@ -4,8 +4,6 @@ The fields of `DiskComparison`, `Expansion`, `ShrunkDivergence` and `Conformance
 renamed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

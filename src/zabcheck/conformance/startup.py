@@ -1,7 +1,5 @@
 """Extends a trace backwards to the servers' boot, because real servers cannot begin in a serving state."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ log is replayed over a fuzzy snapshot that already contains later changes. They 
 not diverge.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from struct import Struct
 from typing import TYPE_CHECKING

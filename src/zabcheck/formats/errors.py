@@ -1,7 +1,5 @@
 """The error raised by the file readers."""
 
-from __future__ import annotations
-
 from zabcheck.checker import UsageError
 
 

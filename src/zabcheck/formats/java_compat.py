@@ -9,8 +9,6 @@ Events and messages show session ids and zxids unsigned, as ``Long.toHexString``
 and `wrap_int64`.
 """
 
-from __future__ import annotations
-
 import re
 
 # Java accepts any Unicode decimal digit that fits in one UTF-16 char.

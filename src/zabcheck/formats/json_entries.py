@@ -4,8 +4,6 @@ The entries are JSON objects: one on each line, or indented, or in an array. A b
 header records may precede them. Comment lines are skipped.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

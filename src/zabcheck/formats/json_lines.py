@@ -4,8 +4,6 @@ A line is *complete* once it closes the object that it opens, with or without a 
 object is one. A complete line counts. A line that is *cut off* never does, and the user is told of it.
 """
 
-from __future__ import annotations
-
 import re
 
 from zabcheck.formats.text import strip_byte_order_mark

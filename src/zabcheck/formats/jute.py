@@ -5,8 +5,6 @@ functions mirror ``BinaryOutputArchive``. Lengths in the input are untrusted: me
 that are actually present.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from struct import Struct

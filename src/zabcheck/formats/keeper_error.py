@@ -1,7 +1,5 @@
 """The error codes of client requests and of operations on the data tree."""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

@@ -1,7 +1,5 @@
 """Text input is UTF-8, with an optional byte order mark. Only zoo.cfg is Latin-1, as in Java."""
 
-from __future__ import annotations
-
 import re
 from codecs import BOM_UTF8
 

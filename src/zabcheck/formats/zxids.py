@@ -1,7 +1,5 @@
 """Conversions between the model's `Zxid`, ZooKeeper's 64-bit zxids, and the zxids in file names."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import java_compat

@@ -4,8 +4,6 @@ A request is one line holding a JSON string. The response is one line holding a 
 output, or an error message and its hint.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Random fault injection during a recipe workload. Each server or link fault is undone before the next one."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """``zabcheck run --recipe FILE`` for a kazoo client function: run it on real servers until a property is violated."""
 
-from __future__ import annotations
-
 import inspect
 import threading
 from collections import Counter

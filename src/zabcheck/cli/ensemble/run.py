@@ -1,7 +1,5 @@
 """``zabcheck run``: start a local ensemble, send it a command, or run a recipe workload."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from dataclasses import replace

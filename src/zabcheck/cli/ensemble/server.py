@@ -1,7 +1,5 @@
 """``zabcheck server``: start one reference server from a zoo.cfg."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from pathlib import Path

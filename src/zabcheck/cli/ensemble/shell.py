@@ -1,7 +1,5 @@
 """The interactive shell of ``zabcheck run``."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The commands that control a running local ensemble, such as ``kill leader`` and ``cut 1 2``."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

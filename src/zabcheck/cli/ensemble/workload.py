@@ -3,8 +3,6 @@
 The first fault removes the leader, because Zab's guarantees can be checked only across a failover.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -4,8 +4,6 @@ The score of ``zabcheck conform`` in docs/accuracy.md is that of 20 traces each 
 (``--seed 132038700``) and 3.9.6 (``--seed 132039600``). One trace was drawn again because it entered a known deviation.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

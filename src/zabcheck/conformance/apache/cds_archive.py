@@ -4,8 +4,6 @@ With ``-XX:SharedArchiveFile``, a JVM skips loading and verifying about two thou
 archive that no longer matches the jars.
 """
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """The kazoo clients that issue a run's writes, verify them afterwards, and record a client history."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from functools import partial

@@ -4,8 +4,6 @@ Each finder belongs to a row of the known deviations in ``docs/models/zookeeper.
 model omits. It reads only the model's run, so the outcome on the servers never decides whether a run counts.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.transaction import Zxid

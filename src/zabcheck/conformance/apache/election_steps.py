@@ -5,8 +5,6 @@ the latest vote. All votes are therefore suspended at the receiver, and a step d
 Earlier votes are dropped, as if the newer one had replaced them in ``QuorumCnxManager.queueSendMap``.
 """
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

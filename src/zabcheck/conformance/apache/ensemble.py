@@ -1,7 +1,5 @@
 """An Apache ZooKeeper ensemble under the debugger: its processes, network links and clients."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 from contextlib import suppress

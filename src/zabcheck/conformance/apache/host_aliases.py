@@ -5,8 +5,6 @@ one common list. Here the configuration uses host names instead, and each server
 (``jdk.net.hosts.file``) that maps its own name to its listening address and every other name to the proxies.
 """
 
-from __future__ import annotations
-
 import socket
 from dataclasses import dataclass, replace
 from functools import cached_property

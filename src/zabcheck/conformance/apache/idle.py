@@ -5,8 +5,6 @@ After the last step, the model and the servers therefore deliver all packets and
 election, and are still compared. A server that then has work left differs from the model.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.divergence import Divergence, DivergenceKind

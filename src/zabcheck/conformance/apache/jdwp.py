@@ -4,8 +4,6 @@ Command numbers and packet layouts follow "Java Debug Wire Protocol Details". Id
 every 64-bit HotSpot JVM. Objects, classes and threads are passed as their JDWP ids; 0 is null.
 """
 
-from __future__ import annotations
-
 import itertools
 import queue
 import re

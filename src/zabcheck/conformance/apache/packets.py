@@ -1,7 +1,5 @@
 """The packets that a leader has queued for a learner, in the model and in the JVM, as comparable summaries."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.server import IGNORED_PACKETS

@@ -1,7 +1,5 @@
 """Generates random model runs that Apache ZooKeeper can replay, and removes steps from them for shrinking."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

@@ -11,8 +11,6 @@ Besides the known deviations, the random traces of ``zabcheck conform`` omit:
 - membership changes, by default, on a machine without the address 127.0.0.2, such as macOS.
 """
 
-from __future__ import annotations
-
 from random import Random
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """A watchdog process that kills a replay's JVMs when zabcheck exits, even through SIGKILL."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Replays a model run on Apache ZooKeeper servers, comparing them with the model after every step."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """One Apache ZooKeeper JVM, with breakpoints at the boundaries between model steps."""
 
-from __future__ import annotations
-
 import time
 from functools import cached_property
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Shrinks a model run that diverges on Apache ZooKeeper, by delta debugging."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:

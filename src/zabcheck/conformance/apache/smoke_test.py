@@ -1,7 +1,5 @@
 """Checks that a build runs at all, so that a broken installation is not mistaken for a ZooKeeper bug."""
 
-from __future__ import annotations
-
 import tempfile
 import time
 from pathlib import Path

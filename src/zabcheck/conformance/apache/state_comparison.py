@@ -7,8 +7,6 @@ it also compares the votes.
 Packets are not compared field by field, so a wrong field shows only if it changes the compared state.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Maps each transition of the ``zookeeper`` model to debugger and network actions on Apache ZooKeeper servers."""
 
-from __future__ import annotations
-
 import time
 from itertools import combinations
 from typing import TYPE_CHECKING, Any

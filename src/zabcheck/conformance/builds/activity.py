@@ -4,8 +4,6 @@ A wall-clock timeout would have to be long, and would still expire on an overloa
 advance while a thread is running, waiting for a CPU or waiting for the disk.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 import time

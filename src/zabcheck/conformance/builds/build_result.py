@@ -1,7 +1,5 @@
 """The result of testing a ZooKeeper build for several bugs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING

@@ -6,8 +6,6 @@ starts, and so before any session expires. All of its files are in a folder that
 A lack of space, heap or time is an error, and never counts as a damaged disk.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -1,7 +1,5 @@
 """The servers and clients of one schedule. Unlike those of a replay, they do not assume that the model is right."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

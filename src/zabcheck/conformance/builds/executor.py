@@ -5,8 +5,6 @@ releases whose synchronization differs. A step that the servers cannot take is s
 all faults, are still attempted. The comparison with the model only paces the steps and locates the first difference.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.jdwp import JvmExitedError

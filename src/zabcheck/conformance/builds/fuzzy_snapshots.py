@@ -4,8 +4,6 @@ The model writes a snapshot in one step, so it cannot order these. Every release
 the bugs are in the replay, so a build only has to load the files.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, ClassVar
 from zlib import adler32

@@ -1,7 +1,5 @@
 """Recovers an ensemble after a schedule, and observes it through clients, files and logs."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

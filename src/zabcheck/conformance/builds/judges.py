@@ -3,8 +3,6 @@
 A judge reports "not reproduced" only after the whole ensemble has recovered and the observation has been made.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import TYPE_CHECKING

@@ -16,8 +16,6 @@ A JRE has no compiler, so this module writes the class file (JVM specification, 
 The other methods stay abstract, so a build that calls one fails with ``AbstractMethodError``.
 """
 
-from __future__ import annotations
-
 import struct
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Healing a partition or restarting a server cures several of these bugs, so each judge controls its own recovery.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

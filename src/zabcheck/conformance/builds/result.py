@@ -1,7 +1,5 @@
 """The result of running a schedule on a ZooKeeper build."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING

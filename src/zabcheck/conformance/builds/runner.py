@@ -1,7 +1,5 @@
 """Runs one schedule on a ZooKeeper build and judges the outcome."""
 
-from __future__ import annotations
-
 import time
 from functools import cache
 from typing import TYPE_CHECKING

@@ -3,8 +3,6 @@
 ``make rewrite`` writes the files, from the scripts in ``tests/conformance/builds/generate.py``.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from dataclasses import dataclass

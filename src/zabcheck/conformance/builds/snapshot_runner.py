@@ -1,7 +1,5 @@
 """Starts a standalone server on the files of a `SnapshotSchedule`, and judges the tree that it serves."""
 
-from __future__ import annotations
-
 import re
 import time
 from contextlib import ExitStack

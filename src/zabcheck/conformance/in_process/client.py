@@ -4,8 +4,6 @@ The client is connected to the leader that proposes its write, and gets a reply 
 (``FinalRequestProcessor``). A leader that steps down first never replies.
 """
 
-from __future__ import annotations
-
 import time
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ With ``--election coarse`` the model picks the leader in one step. Here the part
 they agree. Each votes through a temporary copy of its state, so the state compared with the model stays unchanged.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ The ensemble is a model state whose servers use real components: disks are files
 and messages pass through the wire encoding. A crashed server is replaced by a new object that recovers from its files.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from itertools import count
 from typing import TYPE_CHECKING, Any

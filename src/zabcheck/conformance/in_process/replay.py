@@ -1,7 +1,5 @@
 """Replays a model run on the in-process ensemble, comparing it with the model after every step."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """One in-process server: model state backed by real files and a database, without sockets, clocks or threads."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.in_process.writes import reconstruct_log

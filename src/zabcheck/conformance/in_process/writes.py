@@ -3,8 +3,6 @@
 In the model, a write is only a number. Negative numbers denote the initial history.
 """
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A free-running kazoo client that executes a recipe and records its operations and claims in a history."""
 
-from __future__ import annotations
-
 import logging
 import queue
 import threading

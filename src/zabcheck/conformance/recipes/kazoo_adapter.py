@@ -1,7 +1,5 @@
 """Translates recipe requests into kazoo calls, and kazoo's results and errors into the recipe API's types."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions

@@ -4,8 +4,6 @@ While replication is blocked, a write is ordered in the leader's log but not com
 links to that client's server and to all spare servers open briefly. With the leader, those servers form a quorum.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Converts between a recipe's structured paths and znode paths such as ``/lock/read-c1-0000000003``."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ Each request is sent only at its step. A server that lags in the model lags here
 is blocked. A connection is broken either before the request is sent or once the request is in the leader's log.
 """
 
-from __future__ import annotations
-
 from threading import Thread
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Prepares a recipe's counterexample for replay: reorders connection losses and extracts the expected progress."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

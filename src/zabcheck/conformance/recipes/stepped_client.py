@@ -1,7 +1,5 @@
 """A kazoo client that executes a recipe one request at a time, under the control of a replay."""
 
-from __future__ import annotations
-
 import queue
 import socket
 import time

@@ -1,7 +1,5 @@
 """A workload of free-running clients that repeat a recipe on real servers and record a client history."""
 
-from __future__ import annotations
-
 import threading
 from collections import Counter
 from contextlib import suppress

@@ -4,8 +4,6 @@ It has one line per server, group and weight, followed by the version (``QuorumM
 ``QuorumHierarchical.toString``). Lines appear in the iteration order of Java's ``HashMap``.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@
 ``zoo.cfg.dynamic.next`` holds the last seen (proposed) configuration, including its version.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError

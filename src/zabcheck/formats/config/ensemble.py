@@ -1,7 +1,5 @@
 """Data classes for a parsed ensemble configuration, shared by the server, the validator and the reports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ starting with ``#`` or ``!``; backslash escapes and line continuations. Trailing
 and the last occurrence of a key wins. The only possible syntax error is a Unicode escape without four hex digits.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

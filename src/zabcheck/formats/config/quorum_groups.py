@@ -3,8 +3,6 @@
 A single line of either kind selects hierarchical quorums, and every voter must then belong to a group.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.java_compat import split

@@ -4,8 +4,6 @@ The value is one or more ``host:port:port[:participant|observer]`` separated by 
 ``;[host:]port`` for clients and another for TLS clients. Trailing ``;`` and ``:`` are ignored.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from ipaddress import IPv6Address
 from typing import TYPE_CHECKING

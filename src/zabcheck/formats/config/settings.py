@@ -4,8 +4,6 @@ The keys are those that ``QuorumPeerConfig.parseProperties`` converts. ZooKeeper
 so they are not checked here.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

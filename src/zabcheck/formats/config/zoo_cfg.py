@@ -5,8 +5,6 @@ The parser rejects the same input as ``QuorumPeerConfig`` and names the offendin
 its own.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

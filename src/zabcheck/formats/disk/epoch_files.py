@@ -4,8 +4,6 @@ The number is the whole first line, without whitespace (``QuorumPeer.readLongFro
 ``QuorumPeerConfig.setupMyId``).
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

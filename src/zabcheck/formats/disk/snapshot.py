@@ -9,8 +9,6 @@ The reader does not verify the digest or that every node has a parent. Snapshots
 applied while one is written, so a node may be newer than the zxid in the file name.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager, suppress
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple

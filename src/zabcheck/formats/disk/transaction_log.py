@@ -11,8 +11,6 @@ record or padding, ZooKeeper silently loses them. A power loss can leave such a 
 disk out of order. It cannot be told from the loss of synced records, so it is reported as corrupt.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections import deque

@@ -5,8 +5,6 @@ oldest releases and 40 with the peer epoch. Since 3.4.6 it carries a version, wh
 configuration.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass
 from functools import partial

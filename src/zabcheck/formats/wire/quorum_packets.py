@@ -4,8 +4,6 @@ Packets are not framed. SNAP is followed by a snapshot without a length prefix, 
 snapshot to find the next packet (``LearnerHandler.run``, ``SerializeUtils.serializeSnapshot``).
 """
 
-from __future__ import annotations
-
 import struct
 from functools import partial
 from itertools import chain

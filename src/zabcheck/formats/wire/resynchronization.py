@@ -6,8 +6,6 @@ imitates a message can mislead the search only if the header of the enclosing pa
 segment ends exactly where the imitation does.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from typing import TYPE_CHECKING

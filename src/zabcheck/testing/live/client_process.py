@@ -1,7 +1,5 @@
 """The process that runs one of the user's functions with a real kazoo client, and reports to its parent."""
 
-from __future__ import annotations
-
 import logging
 import os
 import pickle

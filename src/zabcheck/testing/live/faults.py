@@ -1,7 +1,5 @@
 """Faults, the points in a client's code at which they are injected, and their choice for each round."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from enum import Enum

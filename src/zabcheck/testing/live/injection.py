@@ -1,7 +1,5 @@
 """Injects the planned faults in one client's process."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections import Counter

@@ -1,7 +1,5 @@
 """Hooks kazoo in one client's process: redirects its clients, tracks their sessions, and reports fault points."""
 
-from __future__ import annotations
-
 import sys
 import threading
 import time

@@ -1,7 +1,5 @@
 """Finds the line of the user's code that a thread or an exception is at."""
 
-from __future__ import annotations
-
 import linecache
 import os
 import sys

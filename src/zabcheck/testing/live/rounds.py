@@ -1,7 +1,5 @@
 """Runs rounds of a kazoo client function on real servers, and evaluates the checker's properties on each."""
 
-from __future__ import annotations
-
 import time
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field

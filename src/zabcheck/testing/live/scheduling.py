@@ -1,7 +1,5 @@
 """Starts the processes of a round, resumes them in turn when they pause, and detects deadlocks."""
 
-from __future__ import annotations
-
 import multiprocessing
 from contextlib import suppress
 from dataclasses import replace
