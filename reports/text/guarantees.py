@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from zabcheck.reports.text.advice import format_servers
+from zabcheck.reports.text.advice import KEEP_LOGS, format_servers
 from zabcheck.reports.text.humanize import format_count, join_with_and
 from zabcheck.reports.text.servers import name_servers
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE, GUARANTEES, SECOND_GUARANTEE, UncheckedReason
 from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
+from zabcheck.traces.results.status import ProblemKind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -81,9 +82,6 @@ def _describe_reason(outcome: Outcome, name: str) -> str:
     same = [each for each in outcome.leader_changes or () if each.verdicts[name].reason is unchecked.reason]
     if (last := max(reversed(same), key=lambda each: each.is_full_restart, default=None)) is None:
         return TEXT_BY_REASON[unchecked.reason]
-    is_mentioned = outcome.earlier_archive or outcome.blind_spot
-    if last.is_full_restart and _lacks_only_commits(last, name) and not is_mentioned:
-        return f"{describe_change(last, name)}; add an archive from before"
     return describe_change(last, name)
 
 
@@ -128,11 +126,24 @@ def describe_log_limit(outcome: Outcome) -> str:
         subject = "the logs of {} begin" if logs.servers[1:] else "the log of {} begins"
         loss = f"a loss before {logs.since}" if logs.since else "an earlier loss"
         return f"{subject.format(format_servers(logs.servers))} at a restart, so {loss} cannot be seen there"
-    if outcome.blind_spot and (sids := outcome.blind_spot.servers):
-        return f"all servers restarted, and the logs may lack the time before that on {format_servers(sids)}"
+    if outcome.blind_spot and outcome.blind_spot.kind is ProblemKind.FULL_RESTART:
+        return (
+            "all servers restarted, and no log shows the last commit before they stopped; a restore from a backup "
+            "would look the same"
+        )
     if outcome.blind_spot:
         return "the recording has no server log, and without one a lost write looks like a discarded proposal"
     return ""
+
+
+def warn_of_log_limit(outcome: Outcome) -> str:
+    """Return `describe_log_limit` with its remedy, or an empty string."""
+    if not (limit := describe_log_limit(outcome)):
+        return ""
+    has_kept_logs = outcome.blind_spot and outcome.blind_spot.kind is ProblemKind.FULL_RESTART
+    if has_kept_logs and not outcome.overwritten_logs:
+        return f"{limit}; compare with an earlier archive (docs/guides/diagnose.md#check-maintenance)"
+    return f"{limit}; {KEEP_LOGS}"
 
 
 def describe_archive(archive: ArchiveComparison) -> str:

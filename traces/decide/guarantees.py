@@ -130,14 +130,7 @@ def merge_leader_changes(views: Sequence[Outcome]) -> tuple[LeaderChange, ...] |
             )
             for name in GUARANTEES
         }
-        # A server's second log may show the stop that its first one lacks.
-        stops = [each.unlogged_stops for each in same if each.is_full_restart]
-        merged.append(
-            replace(
-                max(same, key=lambda each: bool(each.time)),
-                verdicts=verdicts,
-                is_full_restart=bool(stops),
-                unlogged_stops=frozenset.intersection(*stops) if stops else frozenset(),
-            )
-        )
+        timed = max(same, key=lambda each: bool(each.time))
+        is_full_restart = any(each.is_full_restart for each in same)
+        merged.append(replace(timed, verdicts=verdicts, is_full_restart=is_full_restart))
     return tuple(merged)

@@ -1,8 +1,9 @@
 """Finds the leader changes at which the server logs could not show a loss.
 
-Restoring all servers from one backup leaves the same data files as restarting them. Only the INFO logs from before the
-stop tell the two apart, and by default each start overwrites the log. Without any INFO log, the same is true of every
-leader change, because a lost commit looks like a discarded proposal.
+Restoring all servers from one backup leaves the same data files as restarting them. The INFO logs tell the two apart
+only if they show the last commit before the stop. They do not if all servers stop at once, and by default each start
+overwrites the log. Without any INFO log, the same is true of every leader change, because a lost commit looks like a
+discarded proposal.
 
 Such a recording does not pass, unless the commits of an earlier archive have survived. Neither does one whose INFO logs
 all begin at a start after the last change, since all servers may have restarted. Other overwritten logs, as after a
@@ -58,17 +59,16 @@ def add_blind_spots(
     if outcome.safety == "unsafe" or outcome.has_possible_loss or not undecided:
         return outcome
     restarts = [each for each in undecided if each.is_full_restart]
-    stops = {sid for each in restarts for sid in each.unlogged_stops if sid in voters}
-    if overwritten := _find_overwritten_logs(views, voters, restarts):
-        stops.update(overwritten.servers)
     # Some server runs through the last change of a rolling restart or a failover, and its log shows that.
     late = _find_overwritten_logs(views, voters, changes[-1:]) if changes[-1] in undecided else None
     if not with_info:
         problem = Problem(ProblemKind.NO_INFO_LOG, outcome.silent_servers)
-    elif stops:
-        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, tuple(sorted(stops)))
+    elif overwritten := _find_overwritten_logs(views, voters, restarts):
+        problem = Problem(ProblemKind.OVERWRITTEN_LOGS, overwritten.servers)
     elif late and with_info.intersection(voters).issubset(late.servers):
         problem = Problem(ProblemKind.OVERWRITTEN_LOGS, late.servers)
+    elif any(each.verdicts[FIRST_GUARANTEE].missing.epochs for each in restarts):
+        problem = Problem(ProblemKind.FULL_RESTART)
     else:
         return outcome
     if (archive := outcome.earlier_archive) and archive.verdict == "survived":

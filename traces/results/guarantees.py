@@ -79,8 +79,6 @@ class LeaderChange:
     """whether the epoch starts without a transaction that some server's vote or transaction log shows"""
     verdicts: Mapping[str, ChangeVerdict]
     """by guarantee"""
-    unlogged_stops: frozenset[int] = frozenset()
-    """the servers that restarted before the change, and whose log file begins with that start"""
 
 
 @dataclass(frozen=True)

@@ -139,7 +139,6 @@ class LeaderChanges(Rule):
                 is_full_restart=self._is_full_restart(previous, epoch),
                 omits_proposal=omits_proposal,
                 verdicts=verdicts,
-                unlogged_stops=frozenset(self.witnesses.list_unlogged_stops(epoch.number)),
             )
 
     def _list_omitting(self) -> Iterator[InitialHistory]:

@@ -54,7 +54,6 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.history.server import State
 from zabcheck.traces.membership.members import UNSET, is_unset
-from zabcheck.traces.results.location import parse_event_location
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
@@ -77,7 +76,6 @@ class Service:
     vote: int | None = None  # the zxid with which the same process then voted
     is_rejoining: bool = False  # whether a synchronization has begun since the last vote
     has_restart: bool = False
-    has_new_file: bool = False  # whether a log file begins with such a restart
     has_standalone_writes: bool = False  # by a later process
     joined: Counter[int] = field(
         default_factory=Counter
@@ -180,8 +178,8 @@ class Witnesses(Rule):
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
             last.epoch = int(event.epoch)
         # A process begins with round 1, so a log that lacks the start still shows it.
-        if is_own and event.round == 1 and last.epoch == 0 and not last.has_restart:
-            last.has_restart = last.has_new_file = True
+        if is_own and event.round == 1 and last.epoch == 0:
+            last.has_restart = True
         if is_own and event.epoch == 0 and event.zxid == 0:
             last.empty_start = last.empty_start or event
 
@@ -199,8 +197,6 @@ class Witnesses(Rule):
         if last.is_rejoining:
             last.vote = None  # a learner may acknowledge proposals before it logs UPTODATE
         last.has_ended = last.has_restart = True
-        previous = self.context.gaps.last_events.get(event.track)
-        last.has_new_file |= previous is None or _get_file(previous) != _get_file(event)
         last.has_gap |= self.context.histories.get(event.server).may_have_log_gap
 
     def _on_missing(self, event: Missing) -> None:
@@ -296,15 +292,6 @@ class Witnesses(Rule):
         """Return the servers whose logs reach from their last service before an epoch to their next one."""
         return {sid for sid, before, _ in self._passages[epoch] if not before.lacks_lines}
 
-    def list_unlogged_stops(self, epoch: int) -> set[int]:
-        """Return the servers that restarted with data before an epoch, and whose log file begins with that start.
-
-        An older file does not help, because the log of a later process may have been overwritten in between.
-        """
-        return {
-            sid for sid, before, _ in self._passages[epoch] if before.has_new_file and not before.empty_start
-        }
-
     def has_elector_without_past(self, epoch: int) -> bool:
         """Return whether a server has started into the election of an epoch, and its log lacks the time before."""
         return any(
@@ -327,7 +314,3 @@ class Witnesses(Rule):
             any(after.has_elected and after.epoch == epoch for _, _, after in passages)
             or {sid for sid, _, _ in passages} >= voters
         )
-
-
-def _get_file(event: Base) -> str:
-    return parse_event_location(event.at).file

@@ -553,6 +553,7 @@ def test_warns_of_overwritten_logs_and_still_succeeds(zabcheck, hosts, monkeypat
     outcome = zabcheck("collect", "--docker", *MEMBERS, *OPTIONS)
     assert (outcome.status, outcome.out.split(":")[0]) == (0, "collected")
     assert ("#keep-the-logs" in outcome.out) == bool(overwritten)
+    assert ("#check-maintenance" in outcome.out) == (not overwritten)
 
 
 @pytest.mark.slow

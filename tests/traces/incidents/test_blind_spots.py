@@ -216,11 +216,24 @@ def test_a_history_that_begins_with_data_has_no_time_of_creation(tmp_path):
     assert restart_all(1, 2, 3).validate(tmp_path).created_at is None
 
 
-def test_appended_logs_get_no_warning_at_an_undecided_change(tmp_path):
-    outcome = restart_all().validate(tmp_path, DISKS)
-    assert (outcome.status, outcome.overwritten_logs) == (Status.HEALTHY, None)
-    assert outcome.open_guarantees
-    assert format_first_line(outcome, ["r"]).startswith("r: healthy since 2026-03-01 04:00:20, server 3 is")
+@pytest.mark.parametrize("disks", [DISKS, None], ids=["with disks", "logs alone"])
+def test_complete_logs_do_not_pass_a_sudden_stop_of_all_servers(disks, tmp_path):
+    """A restore from a backup that has the last logged zxid leaves the same files."""
+    outcome = restart_all().validate(tmp_path, disks)
+    assert (outcome.status, outcome.safety) == (Status.INCONCLUSIVE, "undecided")
+    assert (outcome.blind_spot.kind, outcome.overwritten_logs) == (ProblemKind.FULL_RESTART, None)
+    assert outcome.advice.kind is AdviceKind.COMPARE_WITH_EARLIER
+
+
+@pytest.mark.parametrize("disks", [DISKS, None], ids=["with disks", "logs alone"])
+def test_a_restart_of_all_servers_passes_if_the_leader_logged_its_last_zxid(disks, tmp_path):
+    ensemble = serve()
+    ensemble.look(3)
+    ensemble.start(1, 2, 3)
+    ensemble.elect(3, 2, 1, 2)
+    ensemble.write(TWO + 1, 3, 1, 2)
+    outcome = ensemble.validate(tmp_path, disks)
+    assert (outcome.status, outcome.leader_changes[0].is_full_restart) == (Status.HEALTHY, True)
 
 
 def test_log_that_is_appended_since_a_restart_gets_no_warning(tmp_path):

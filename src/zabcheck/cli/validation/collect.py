@@ -165,14 +165,13 @@ def _check_logs(collection: Collection, archive: str) -> list[str]:
     The archive is already written, so neither unusable files nor an interrupt may fail the command.
     """
     from zabcheck import Limits, validate
-    from zabcheck.reports.text.advice import KEEP_LOGS
-    from zabcheck.reports.text.guarantees import describe_log_limit
+    from zabcheck.reports.text.guarantees import warn_of_log_limit
 
     with suppress(UsageError, OSError, KeyboardInterrupt):
         for paths in ([Path(archive).absolute()], collection.list_text_files()):
             outcome = validate(paths, limits=Limits(seconds=VALIDATION_SECONDS))
             if outcome.leader_changes is not None:
-                return [f"{limit}; {KEEP_LOGS}"] if (limit := describe_log_limit(outcome)) else []
+                return [warning] if (warning := warn_of_log_limit(outcome)) else []
     return []
 
 
