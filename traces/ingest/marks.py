@@ -120,7 +120,7 @@ MARKS = {
         text=(rb"server\.\d", rb"(?m)%bserver\.\d+[ \t=:]++\S+:\d+:\d+" % _LINE_START),
     ),
 }
-# The times of a log and the members of an archive decide whether it matters; see `unread_logs` and `unread_archives`.
+# The lines of a log and the members of an archive decide whether it matters; see `unread_logs` and `unread_archives`.
 JUDGED_BY_CONTENT = frozenset({Kind.SERVER_LOG, Kind.ARCHIVE})
 # These may quote evidence: hidden files, the results of Jepsen's checkers, documents, plots, code and heap dumps.
 QUOTING_NAME_PATTERN = re.compile(

@@ -1,8 +1,8 @@
 """Judges the archives that are not read, because they are nested or have an unsupported compression.
 
-Such an archive is an unusable file, unless something shows that it cannot matter: it is a jar or an older text log, or
-it is a tar or zip archive that has no evidence and is small enough for `read_members` (96 MiB and 10,000 files when
-unpacked). If it may hold a server's disk, no copy takes the disk's place.
+Such an archive is an unusable file, unless something shows that it cannot matter: it is a jar, or a tar or zip archive
+that has no evidence and is small enough for `read_members` (96 MiB and 10,000 files when unpacked).
+If it may hold a server's disk, no copy takes the disk's place.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ def find_missed_content(
         archive.basename
     )
     if is_named_text_log:
-        return set()  # `UnreadFiles` decides whether it may be the newest
+        return set()  # `UnreadFiles` decides whether it is a server's
     members = read_members(archive)
     content = {Content.UNKNOWN} if members is None else set(map(classify, members)) - {Content.NOTHING}
     if content and _is_copy(PurePosixPath(archive.name), members, data_folders):

@@ -1,9 +1,7 @@
-"""Finds the unread files, and unread ends of files, that may hold the end of a server's log and rule out `healthy`.
+"""Finds the unread files, and unread ends of files, that may be part of a server's log and so rule out `healthy`.
 
-Timestamps decide if they can be decoded. Names decide the rest.
-
-Such a file is cut short, binary, or compressed other than by gzip. Hidden files, GC and audit logs, and older rotations
-do not count. Garbage at the end of a large log can go unnoticed if the log is gzipped or archived.
+Such a file is cut short, binary, or compressed other than by gzip. The newest part of a log may show an outage, and any
+part may show a loss. Hidden files do not count, nor do GC and audit logs.
 """
 
 from __future__ import annotations
@@ -23,12 +21,9 @@ from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, WINDOW_BYTES, 
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
 from zabcheck.traces.readers.logs.lines import LayoutCache
-from zabcheck.traces.readers.logs.parser import extract_server_id
 from zabcheck.traces.readers.logs.rotation import (
     COMPRESSED_SUFFIX_PATTERN,
     get_rotation_group,
-    is_rotated,
-    is_superseded,
     sort_log_files,
 )
 from zabcheck.traces.readers.logs.silent_output import HEADER_PATTERN, NOTICE_PATTERN, is_silent_output
@@ -42,8 +37,6 @@ if TYPE_CHECKING:
 
 # This much is examined at the start or the end of a file.
 SAMPLE_BYTES = 1 << 16
-# At most this much is decoded to find the last timestamp of a file, or the end of one that is not seekable.
-MAX_DECODED_BYTES = 32 << 20
 # The warnings in a longer file are not examined.
 MAX_SILENT_BYTES = 1 << 20
 PRODUCT_NAME_PATTERN = re.compile("zookeeper|(?<![a-z])zk", re.IGNORECASE)
@@ -62,17 +55,14 @@ class UnreadFiles:
         self._groups: dict[str, list[ServerLog]] = {}
         for log in chain.from_iterable(group for groups in logs.values() for group in groups.values()):
             self._groups.setdefault(get_rotation_group(log.name), []).append(log)
-        self._ends: dict[int, float] = {}
 
     def is_dispensable(self, source: Source) -> bool:
-        """Return whether a file that failed to read is an older part of a log, or the log of something else."""
+        """Return whether a file that failed to read is known not to be a server's log."""
         if source.basename.startswith("._"):  # macOS stores the attributes of a file under this prefix
             return True
         if not (source.size or source.progress.total) and LOG_NAME_PATTERN.search(source.basename):
             return self.explain(source) is None
-        return self._is_named_dispensable(source) and not any(
-            self._compare_times(source, read_preview(source, SAMPLE_BYTES))
-        )
+        return self._is_named_other_log(source) and not _has_log_lines(source)
 
     def is_silent(self, source: Source) -> bool:
         """Return whether an unrecognized file is a server's log in which no line has a meaning to the rules."""
@@ -83,30 +73,17 @@ class UnreadFiles:
         is_quiet_period = group and not self._may_be_log(source, preview)
         return bool(is_quiet_period) or is_silent_output(preview.content)
 
-    def is_older(self, log: Source) -> bool:
-        """Return whether a small log has timestamps, and none is later than the logs of its server that were read."""
-        return set(self._compare_times(log, read_preview(log, MAX_DECODED_BYTES))) == {False}
-
     def explain(self, source: Source, *, is_marked: bool = False) -> UnreadableError | None:
-        """Return the error for an unrecognized file that may be a server's newest log, by its name or its marks."""
+        """Return the error for an unrecognized file that may be a server's log, by its name or its marks."""
         if source.basename.startswith("."):
             return None
         is_log = is_marked or LOG_NAME_PATTERN.search(source.basename)
         if is_log and has_wide_log_lines(read_preview(source, WINDOW_BYTES).content):
             return WideTextError(source.name, is_partly=True)
-        preview, is_dispensable = read_preview(source, SAMPLE_BYTES), self._is_named_dispensable(source)
-        if preview.compression and not (is_dispensable or preview.is_complete):
-            preview = read_preview(source, MAX_DECODED_BYTES)
-        are_later = set(self._compare_times(source, preview)) if preview.compression else set()
-        if is_dispensable or any(are_later):
-            is_unread = any(are_later)
-        elif are_later:
-            # The current file of a log may have earlier timestamps after a clock step.
-            group = self._groups.get(get_rotation_group(source.name), [])
-            is_current = group and all(is_superseded(log.name, source.name) for log in group)
-            is_unread = bool(is_current) or not preview.is_complete
-        else:
-            is_unread = is_marked or self._may_be_log(source, preview)
+        preview = read_preview(source, SAMPLE_BYTES)
+        is_unread = (preview.compression and _has_log_lines(source)) or (
+            not self._is_named_other_log(source) and (is_marked or self._may_be_log(source, preview))
+        )
         if not is_unread:
             return None
         if preview.compression:
@@ -118,40 +95,22 @@ class UnreadFiles:
                 "is not text" if CONTROL_PATTERN.search(preview.content) else "has no ZooKeeper log line"
             )
             problem += f"; {MARKS[Kind.SERVER_LOG].remedy}, or remove it"
-        return UnreadableError(source.name, None, f"may be a server's newest log, but {problem}")
+        return UnreadableError(source.name, None, f"may be a server's log, but {problem}")
 
     def find_unread_ends(self) -> Iterator[UnreadableError]:
         """Yield an error for each server's newest log that does not end in lines of text."""
-        for sid, groups in self._logs.items():
+        for groups in self._logs.values():
             for log in (sort_log_files(group)[-1] for group in groups.values()):
                 if problem := log.can_be_tailed and _describe_unread_end(log):
-                    is_older = len(groups) > 1 and -math.inf < _find_last_time([log]) < self._find_end(sid)
+                    is_older = -math.inf < _find_last_time([log]) < _find_last_time(chain(*groups.values()))
                     if not is_older:
                         reason = f"the end of the log {problem}; copy it again, or remove that part"
                         yield UnreadableError(log.name, None, reason)
 
-    def _find_end(self, sid: int) -> float:
-        """Return the last timestamp that was read for a server."""
-        if sid not in self._ends:
-            self._ends[sid] = _find_last_time(chain.from_iterable(self._logs.get(sid, {}).values()))
-        return self._ends[sid]
-
-    def _compare_times(self, source: Source, preview: Preview) -> Iterator[bool]:
-        """Yield, for the outline of a preview, whether each line is later than the logs of its server."""
-        log = ServerLog.from_source(source_from_bytes(source.name, preview.content))
-        owner = self._owners.find_owner(source.name)
-        for line in log.read_outline():
-            if line.wall is not None:
-                sid = owner if (named := extract_server_id(line)) is None else named
-                sids = self._logs if sid is None else [sid]
-                yield all(line.wall > self._find_end(each) for each in sids)
-
-    def _is_named_dispensable(self, source: Source) -> bool:
-        if group := self._groups.get(get_rotation_group(source.name)):
-            return any(is_superseded(source.name, log.name) for log in group)
-        has_log = self._owners.find_owner(source.name) in self._logs
-        is_superfluous = OTHER_LOG_PATTERN.search(source.basename) or (has_log and is_rotated(source.name))
-        return bool(is_superfluous and LOG_NAME_PATTERN.search(source.basename))
+    def _is_named_other_log(self, source: Source) -> bool:
+        if get_rotation_group(source.name) in self._groups:
+            return False
+        return bool(OTHER_LOG_PATTERN.search(source.basename) and LOG_NAME_PATTERN.search(source.basename))
 
     def _may_be_log(self, source: Source, preview: Preview) -> bool:
         """Return whether a file without a decodable log line may be a log. Less suffices if its server has none."""
@@ -180,6 +139,12 @@ class UnreadFiles:
         return bool(is_log or (is_opaque and owner is not None))
 
 
+def _has_log_lines(source: Source) -> bool:
+    """Return whether the start of a damaged or compressed file has a line of a server's log."""
+    start = source_from_bytes(source.name, read_preview(source, SAMPLE_BYTES).content)
+    return any(line.wall is not None for line in ServerLog.from_source(start).read_outline())
+
+
 def _find_last_time(logs: Iterable[ServerLog]) -> float:
     last = -math.inf
     for log in logs:
@@ -189,16 +154,13 @@ def _find_last_time(logs: Iterable[ServerLog]) -> float:
 
 
 def _describe_unread_end(log: ServerLog) -> str | None:
-    """Return the reason why the end of a file cannot be split into log lines, if there is one.
-
-    This skips a gzipped log over 2 MiB, and a log over 32 MiB that is archived or has CR line ends.
-    """
+    """Return the reason why the end of a file cannot be split into log lines, if there is one."""
     tail = b""
     with suppress(UnreadableError), log.open() as stream:  # reported when the log is parsed
         if log.size is not None and stream.seekable():
             stream.seek(max(0, log.size - SAMPLE_BYTES))
             tail = stream.read(SAMPLE_BYTES)
-        elif log.progress.total < MAX_DECODED_BYTES // (1 if log.size else 16):  # logs compress about 16-fold
+        else:
             tail = b"".join(deque(read_chunks(stream), 2))[-SAMPLE_BYTES:]
     # Every second byte of UTF-16 is NUL. A complete line of UTF-8 may be in any language.
     is_terminated = tail.endswith(b"\n") and not tail.endswith(b"\0\n")

@@ -266,7 +266,7 @@ def test_zipped_rotation_within_an_archive_is_no_disk(root):
     shutil.rmtree(root / "s1/version-2")
     shutil.make_archive(root / "s1/zookeeper-1.log", "zip", root / "s1", "zoo.cfg")
     (error,) = open_recording([str(pack(root, Random(0)))]).read_errors
-    assert "may be a server's newest log" in error
+    assert "may be a server's log" in error
 
 
 @pytest.mark.slow

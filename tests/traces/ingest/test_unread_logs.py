@@ -1,10 +1,11 @@
-"""A server's newest log is read or reported, so that an older one cannot make an outage healthy."""
+"""Each part of a server's log is read or reported, so that the other parts cannot hide an outage or a loss."""
 
 import bz2
 import gzip
 import io
 import lzma
 import tarfile
+from random import Random
 
 import cramjam
 import pytest
@@ -120,17 +121,24 @@ def test_unread_newest_log_is_never_healthy(form, has_older_log, home):
     assert reason in text
 
 
-@pytest.mark.parametrize(
-    "name", ["zookeeper.log.1", "zookeeper.log.2026-02-01", "zookeeper-gc.log", "gc.log.0"]
-)
-@pytest.mark.parametrize("form", ["xz", "truncated gzip", "binary"])
-def test_unread_older_or_unrelated_log_is_only_noted(form, name, home):
-    suffix, content = {
-        "xz": (".xz", xz(HEALTHY)),
-        "truncated gzip": (".gz", gzip.compress(HEALTHY)[:-50]),
-        "binary": ("", bytes(range(256))),
-    }[form]
-    (home / f"{name}{suffix}").write_bytes(content)
+def list_unread_forms(content):
+    return {".xz": xz(content), ".gz": gzip.compress(content)[:-50], "": bytes(range(256))}
+
+
+@pytest.mark.parametrize("name", ["zookeeper.log.1", "zookeeper.log.2026-02-01"])
+@pytest.mark.parametrize("suffix", [".xz", ".gz", ""])
+def test_unread_older_log_may_show_a_loss(suffix, name, home):
+    (home / f"{name}{suffix}").write_bytes(list_unread_forms(HEALTHY)[suffix])
+    assert describe_unusable(home).startswith(f"{home}/{name}{suffix}")
+
+
+@pytest.mark.parametrize("name", ["zookeeper-gc.log", "gc.log.0"])
+@pytest.mark.parametrize("suffix", [".xz", ".gz", ""])
+def test_unread_unrelated_log_is_only_noted(suffix, name, home):
+    lines = b"".join(
+        b"[2026-03-01T04:00:30.000+0000][gc] GC(%d) Pause Young\n" % index for index in range(99)
+    )
+    (home / f"{name}{suffix}").write_bytes(list_unread_forms(lines)[suffix])
     outcome = validate(home.parent)
     assert outcome.status is Status.HEALTHY
     assert any(name in remark for remark in outcome.remarks)
@@ -163,11 +171,9 @@ PACKERS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PACKERS)
-def test_timestamps_decide_whether_a_compressed_file_matters(name, home):
+def test_a_compressed_log_matters_whatever_its_name(name, home):
     (home / name).write_bytes(PACKERS[name](HEALTHY))
-    assert validate(home.parent).status is Status.HEALTHY
-    (home / name).write_bytes(PACKERS[name](HEALTHY + OUTAGE))
-    assert f"{name.removeprefix('../')}: may be a server's newest log" in describe_unusable(home)
+    assert f"{name.removeprefix('../')}: may be a server's log" in describe_unusable(home)
 
 
 @pytest.mark.slow
@@ -180,12 +186,13 @@ def test_timestamps_decide_whether_a_compressed_file_matters(name, home):
         ("zookeeper.1.log", "zookeeper.2.log.gz", gzip.compress(OUTAGE)[:60]),
         ("zookeeper.log.1", "zookeeper.log-20260301.7z", b"7z\xbc\xaf"),
         ("zookeeper.log.1", "zookeeper.log.xz", xz(HEALTHY)),
+        ("zookeeper.log", "zookeeper-02-28-2026-1.log.7z", b"7z\xbc\xaf"),
         ("zookeeper.log", "zookeeper.7z", b"7z\xbc\xaf"),
         ("zookeeper.log", "logs.tar.zst", b"\x28\xb5\x2f\xfd"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
-def test_name_does_not_dismiss_a_file_that_may_be_newer(read, unread, content, home):
+def test_name_does_not_dismiss_a_file_that_may_be_a_log(read, unread, content, home):
     (home / "zookeeper.log").rename(home / read)
     (home / unread).write_bytes(content)
     assert describe_unusable(home).startswith(str(home / unread))
@@ -198,7 +205,6 @@ UNRELATED = {
     "dmesg.log.gz": b"",
     "dmesg.log.xz": xz(b"04:05:00 eth0: link up\n"),
     "zookeeper_gclog.log.xz": xz(b"GC"),
-    "zookeeper-02-28-2026-1.log.7z": b"7z\xbc\xaf",
     "zookeeper.jar": b"PK\3\4\0",
 }
 
@@ -245,6 +251,15 @@ def test_unread_end_matters_only_in_the_newest_log(form, home):
     assert describe_unusable(home).startswith(f"{home}/zookeeper.log: the end of the log has ")
     rotate(home, "", ROUTINE)
     assert validate(home.parent).status is Status.HEALTHY
+
+
+@pytest.mark.slow
+def test_unread_end_of_a_large_gzipped_log_matters(home):
+    noise = b"".join(
+        ROUTINE[:-1] + Random(index).randbytes(500).hex().encode() + b"\n" for index in range(5000)
+    )
+    rotate(home, ".gz", gzip.compress(ROUTINE + noise + OUTAGE.replace(b"\n", b" "), 1))
+    assert "zookeeper.log.gz: the end of the log has " in describe_unusable(home)
 
 
 @pytest.mark.slow

@@ -6,7 +6,17 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from zabcheck.traces.readers.logs.rotation import list_missing_files, sort_rotated_files
+from zabcheck.formats.streams.source import source_from_bytes
+from zabcheck.traces.readers.logs.files import ServerLog
+from zabcheck.traces.readers.logs.rotation import list_missing_files, sort_log_files
+
+
+def sort_rotated_files(names):
+    """Sort empty files, so that only their names decide."""
+    return [
+        log.name
+        for log in sort_log_files(ServerLog.from_source(source_from_bytes(name, b"")) for name in names)
+    ]
 
 
 @pytest.mark.parametrize(
