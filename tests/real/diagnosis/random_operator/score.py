@@ -18,6 +18,7 @@ from tests.real.diagnosis.random_operator.truth import (
     find_archive_before,
     find_losses,
     load_run,
+    stops_all_voters,
 )
 from tests.real.diagnosis.score import (
     CRASHED,
@@ -57,6 +58,13 @@ class Result(NamedTuple):
     """whether, in some view, CommittedSurvives holds at a leader change that has lost a transaction"""
     with_archive: tuple[tuple[str, str | None], ...] = ()
     """for each view with probes, the status and the verdict on an earlier archive; for a loss, on the last before it"""
+    needs_archive: bool = False
+    """whether all voters had stopped, so that only an earlier archive can rule out a restore"""
+
+    @property
+    def passes(self) -> bool:
+        is_lifted = self.reported == "inconclusive" and self.with_archive[-1:] == ((HEALTHY, "survived"),)
+        return self.reported == HEALTHY or (self.needs_archive and is_lifted)
 
     @property
     def misses_archive(self) -> bool:
@@ -73,13 +81,15 @@ class Result(NamedTuple):
 
     @property
     def mark(self) -> str:
-        if self.truth is Truth.LOSS and (self.holds_at_loss or self.misses_archive):
+        if self.truth is Truth.LOSS and (
+            self.reported == HEALTHY or self.holds_at_loss or self.misses_archive
+        ):
             return "WRONG PASS"
         if self.truth is Truth.LOSS and self.reported != DATA_LOSS:
             return "MISSED"
         if self.truth is Truth.NO_LOSS and DATA_LOSS in self.statuses:
             return "FALSE LOSS"
-        if self.truth is Truth.NO_LOSS and self.ends_equal and self.reported != HEALTHY:
+        if self.truth is Truth.NO_LOSS and self.ends_equal and not self.passes:
             return "NOT HEALTHY"
         if self.is_on_disk and self.rotated == HEALTHY:
             return "ROTATED"
@@ -136,6 +146,7 @@ def score_run(recording: Path, run: Run) -> tuple[Result, str]:
         last_start.status,
         any(lossy & each.holding_epochs for each in (*answers, *paired)),
         tuple((each.status, each.archive) for each in paired if each.status),
+        stops_all_voters(run),
     )
     return result, whole.reasons
 
@@ -146,14 +157,14 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
     return [
         count_errors("no loss, reported as data loss", [result.reported == DATA_LOSS for result in intact]),
         count_share(
-            "no loss and equal trees, reported as healthy",
-            [result.reported == HEALTHY for result in intact if result.ends_equal],
+            "no loss and equal trees, reported as healthy (with an archive if all voters stopped)",
+            [result.passes for result in intact if result.ends_equal],
             TARGET_PERCENT,
         ),
         count_share(
             "loss, reported as data loss", [result.reported == DATA_LOSS for result in lossy], TARGET_PERCENT
         ),
-        count_share("loss, reported as healthy", [result.reported == HEALTHY for result in lossy]),
+        count_errors("loss, reported as healthy", [result.reported == HEALTHY for result in lossy]),
         count_errors("loss, but CommittedSurvives holds", [result.holds for result in lossy]),
         count_errors("crashed or rejected", [bool(r.statuses & {CRASHED, REJECTED}) for r in results]),
         count_errors(
@@ -183,6 +194,10 @@ def compute_figures(results: Sequence[Result]) -> list[Figure]:
         count_share(
             "since the last start: loss, reported with the archive before it",
             [r.reports_loss_with_archive for r in lossy if r.with_archive],
+        ),
+        count_share(
+            "no loss and equal trees, reported as healthy without an archive",
+            [result.reported == HEALTHY for result in intact if result.ends_equal],
         ),
     ]
 

@@ -96,6 +96,21 @@ def load_run(folder: Path) -> Run:
     return Run(**fields)
 
 
+def stops_all_voters(run: Run) -> bool:
+    """Return whether, at some time, no voter of the latest epoch was running."""
+    running: set[int] = set()
+    for time, text in run.actions:
+        kind, servers = text.partition(" ")[::2]
+        if kind == "start":
+            running.update(json.loads(servers))
+        elif kind in ("stop", "kill"):
+            running.difference_update(json.loads(servers))
+            latest = [epoch for epoch in run.epochs if epoch.established < time][-1:]
+            if latest and running.isdisjoint(latest[0].voters):
+                return True
+    return False
+
+
 def is_tracked(name: str) -> bool:
     return name.startswith(("/", "0x"))
 
