@@ -52,6 +52,7 @@ def list_problems(outcome):
     return [(each.kind, each.servers) for each in outcome.problems]
 
 
+@pytest.mark.usefixtures("without_blind_spots")
 def test_wiped_server_owes_no_epoch_to_a_leader_that_was_wiped_too(unpack):
     """Servers 2 and 1 were wiped in turn. Only the absent log of server 3 has an epoch from before both."""
     assert judge(unpack("two-wipes", "s3/zookeeper.log")) == ("healthy", set())
@@ -71,6 +72,7 @@ def test_weights_may_have_been_edited(unpack):
     assert judge(unpack("edited-weights")) == ("inconclusive", {("ActivationSupport", doubts.UnknownWeights)})
 
 
+@pytest.mark.usefixtures("without_blind_spots")
 def test_a_minority_is_a_violation_only_if_no_log_shows_weights(unpack):
     folder = unpack("edited-weights")
     for config in folder.glob(CONFIGS):

@@ -146,6 +146,7 @@ def restart_all():
 @pytest.mark.parametrize("hours", [0, -8, 9])
 @pytest.mark.parametrize("output", [REFUSED, NOT_SERVING])
 @pytest.mark.parametrize(("second", "status"), [(300, Status.HEALTHY), (700, Status.OUTAGE)])
+@pytest.mark.usefixtures("without_blind_spots")
 def test_later_service_refutes_a_failed_probe(tmp_path, hours, output, second, status):
     """The logs are in UTC, whatever the zone of the host."""
     outcome = validate(write(tmp_path, restart_all(), dict.fromkeys((1, 2, 3), output), second, hours))
@@ -156,6 +157,7 @@ def test_later_service_refutes_a_failed_probe(tmp_path, hours, output, second, s
 @pytest.mark.slow
 @pytest.mark.parametrize("zone", ["-0800", "+0900"])
 @pytest.mark.parametrize(("time", "status"), [("04:05:00", Status.HEALTHY), ("04:15:00", Status.OUTAGE)])
+@pytest.mark.usefixtures("without_blind_spots")
 def test_logs_in_the_local_time_of_the_probe(tmp_path, zone, time, status):
     probes = dict.fromkeys((1, 2, 3), f"# srvr at 2026-03-01 {time} {zone}\n{REFUSED}")
     assert validate(write(tmp_path, restart_all(), probes)).status is status
@@ -172,6 +174,7 @@ def test_a_warning_does_not_refute_a_timeout(tmp_path):
 
 
 @pytest.mark.parametrize(("second", "down"), [(300, ()), (700, (1,))])
+@pytest.mark.usefixtures("without_blind_spots")
 def test_leader_that_accepts_a_server_later_refutes_its_failed_probe(tmp_path, second, down):
     logs = restart_all()
     outcome = validate(write(tmp_path, {2: logs[2], 3: logs[3]}, {1: REFUSED}, second))
@@ -238,7 +241,7 @@ def test_following_outlives_undated_probes(tmp_path):
         with (folder / f"s{sid}/zookeeper.log").open("a") as file:
             file.writelines(log.lines[len(serving()[sid].lines) :])
     list(validator.poll_events())
-    assert validator.finish().status is Status.HEALTHY
+    assert validator.finish().shows_no_fault
 
 
 def test_probes_complete_logs_without_info_lines(tmp_path):
@@ -248,6 +251,7 @@ def test_probes_complete_logs_without_info_lines(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_blind_spots")
 def test_server_that_was_stopped_during_an_earlier_outage_is_only_missing(tmp_path):
     logs = serving()
     lose_leader(logs[1], 60)

@@ -65,6 +65,7 @@ def shrink_to_first_server():
     return restart(logs, 1)
 
 
+@pytest.mark.usefixtures("without_blind_spots")
 def test_removed_servers_are_not_followers(tmp_path):
     outcome = validate(write(restart(serving(), 3), tmp_path, {3: (3,)}))
     incident = outcome.incident

@@ -354,6 +354,7 @@ def test_standalone_server_commits_by_itself(leader, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_blind_spots")
 def test_clock_that_is_set_back_does_not_reorder_the_epochs(tmp_path):
     """After the step, each leader's epoch has the time of its last line before it."""
     ensemble = serve()

@@ -45,7 +45,7 @@ def test_a_full_restart_leaves_only_its_own_change_undecided(recordings, tmp_pat
     """Five leader changes under ClickHouse. All servers were stopped before epoch 5."""
     report, page = tmp_path / "report.json", tmp_path / "report.html"
     arguments = ["--verbose", "--json", str(report), "--html", str(page)]
-    assert main(["validate", str(recordings / "restart-then-failover"), *arguments]) == 0
+    assert main(["validate", str(recordings / "restart-then-failover"), *arguments]) == 3
     fields, screen = json.loads(report.read_text()), " ".join(capsys.readouterr().out.split())
     changes = [
         (each["epoch"], each["is_full_restart"], each["guarantees"]["P1s"]["verdict"])
@@ -56,9 +56,8 @@ def test_a_full_restart_leaves_only_its_own_change_undecided(recordings, tmp_pat
         "not decidable",
         [4],
     )
-    assert (
-        "survive: undecided at 1 of 5 leader changes (all servers restarted before epoch 5; add an" in screen
-    )
+    assert [each["kind"] for each in fields["problems"]] == ["full_restart"]
+    assert "survive: undecided at 1 of 5 leader changes (all servers restarted before epoch 5)" in screen
     assert "holds at 4 of 5 leader changes, since 2027-01-01 12:13:07" in screen
     assert "DEBUG" not in screen.partition("Properties")[0]
     for text in (screen, page.read_text()):
@@ -79,6 +78,7 @@ def test_a_start_without_transaction_logs_is_a_suspected_loss(recordings, name, 
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_blind_spots")
 def test_transaction_logs_that_were_not_copied_are_no_suspected_loss(recordings, tmp_path):
     folder = shutil.copytree(recordings / "restart-then-failover", tmp_path / "r")
     for logs in {log.parents[1] for log in folder.glob("**/version-2/log.*")}:
@@ -117,7 +117,8 @@ def test_a_change_holds_if_every_quorum_has_a_server_that_voted_before_it_restar
     ensemble.elect(size, 2, *sids[:-1])
     ensemble.write(TWO + 2, size, *sids[:-1])
     outcome = ensemble.validate(tmp_path, dict.fromkeys(sids, (*range(ONE + 1, ONE + 6), TWO + 1, TWO + 2)))
-    assert (outcome.status, list_verdicts(outcome)) == ("healthy", {2: verdict})
+    status = "healthy" if witnesses else "inconclusive"
+    assert (outcome.status, list_verdicts(outcome)) == (status, {2: verdict})
     assert outcome.holds("P1s") == (verdict == "holds")
 
 

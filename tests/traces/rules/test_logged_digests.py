@@ -264,6 +264,7 @@ def test_a_standalone_server_does_not_refute_its_mismatch_with_its_own_digests(t
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["routine-snap", "plain-restart"])
 @pytest.mark.parametrize("has_disks", [True, False])
+@pytest.mark.usefixtures("without_blind_spots")
 def test_routine_restarts_of_real_servers_are_healthy(name, has_disks, tmp_path):
     shutil.unpack_archive(RECORDINGS / f"{name}.tar.gz", tmp_path)
     for folder in () if has_disks else [*tmp_path.rglob("version-2")]:

@@ -58,7 +58,9 @@ def test_a_replaced_disk_without_a_tail_is_no_suspected_loss(tmp_path):
 def test_the_first_start_of_a_server_loses_no_disk(tmp_path):
     ensemble = serve()
     ensemble.start(1, 2)
-    assert serve_without_leader(ensemble, tmp_path).status == "healthy"
+    assert [each.kind for each in serve_without_leader(ensemble, tmp_path).problems] == [
+        ProblemKind.FULL_RESTART
+    ]
 
 
 def test_votes_before_an_empty_start_show_that_the_tail_was_not_committed(tmp_path):
