@@ -5,10 +5,11 @@ from __future__ import annotations
 import inspect
 import re
 import traceback
+from annotationlib import Format
 from contextlib import suppress
 from functools import reduce
 from importlib import import_module
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 
@@ -59,7 +60,8 @@ def suggest_keyword(error: BaseException) -> str:
         callees.insert(0, frame.f_locals.get(first, frame.f_globals.get(first)))
     for callee in callees:
         with suppress(AttributeError, TypeError, ValueError):
-            parameters = inspect.signature(reduce(getattr, attributes, callee)).parameters.values()  # type: ignore[arg-type]
+            function: Any = reduce(getattr, attributes, callee)
+            parameters = inspect.signature(function, annotation_format=Format.FORWARDREF).parameters.values()
             known = [p.name for p in parameters if p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY)]
             if known := [name for name in known if name != "self"]:
                 return format_suggestion(match[2], known) or f"choose from {', '.join(known)}"

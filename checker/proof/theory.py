@@ -8,6 +8,7 @@ is obtained by substituting the updates for the relations.
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -117,7 +118,7 @@ def split_docstring(function: Callable[..., object]) -> tuple[str, str]:
 
 def build_transition(function: Callable[..., None], parameters: Mapping[str, Variable]) -> TheoryTransition:
     """Run ``function`` on a `TransitionBuilder` and the variables that its other parameters name."""
-    _, *names = inspect.signature(function).parameters
+    _, *names = inspect.signature(function, annotation_format=Format.FORWARDREF).parameters
     variables = tuple(parameters[name] for name in names)
     step = TransitionBuilder(variables)
     function(step, *variables)

@@ -23,6 +23,7 @@ numbers wrap to -2147483648 instead.
 
 from __future__ import annotations
 
+from annotationlib import Format
 from dataclasses import dataclass, field, replace
 from functools import partial, wraps
 from inspect import isgeneratorfunction, signature
@@ -201,7 +202,10 @@ def coordination(
     ``alike`` returns the clients that are interchangeable under ``--symmetry``. With ``history``, the leader records
     every path ever created, for `Leader.has_had`.
     """
-    if not isgeneratorfunction(recipe) or len(signature(recipe).parameters) != 2:
+    if (
+        not isgeneratorfunction(recipe)
+        or len(signature(recipe, annotation_format=Format.FORWARDREF).parameters) != 2
+    ):
         raise ContractError(
             f"recipe '{recipe.__name__}' is not a generator function with two parameters",
             where=f"{recipe.__code__.co_filename}:{recipe.__code__.co_firstlineno}",

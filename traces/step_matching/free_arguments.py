@@ -11,6 +11,7 @@ the log must have the member's value, not its name.
 from __future__ import annotations
 
 import math
+from annotationlib import Format, get_annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import EnumType
@@ -73,9 +74,8 @@ class LoggedFloat(float):
 def resolve_annotation(function: Callable[..., Any], parameter: str) -> Any:
     """Return a parameter's type, or `Any` if it has none that exists at run time."""
     # The other annotations may name classes that are imported only for type checkers.
-    only = SimpleNamespace(
-        __annotations__={"type": getattr(function, "__annotations__", {}).get(parameter, Any)}
-    )
+    annotations = get_annotations(function, format=Format.FORWARDREF)
+    only = SimpleNamespace(__annotations__={"type": annotations.get(parameter, Any)})
     try:
         return get_type_hints(only, getattr(function, "__globals__", {}))["type"]
     except NameError, AttributeError, SyntaxError, TypeError:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format
 
 from zabcheck.checker import ContractError
 from zabcheck.checker.errors import locate_function
@@ -14,7 +15,7 @@ def require_hook_signatures(before: object, after: object) -> None:
         if not inspect.isfunction(function):
             continue
         try:
-            inspect.signature(function).bind(*parameters)
+            inspect.signature(function, annotation_format=Format.FORWARDREF).bind(*parameters)
         except TypeError:
             raise ContractError(
                 f"'{function.__name__}' has the wrong parameters",
