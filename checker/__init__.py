@@ -11,8 +11,6 @@ May import: the standard library, networkx, z3, mpi4py and Hypothesis, but no pr
 `walks`, `native_engine`, `run`, `stepping` and `proof`.
 """
 
-from __future__ import annotations
-
 from importlib import import_module
 
 TYPE_CHECKING = False

@@ -4,8 +4,6 @@ A verdict (holds, violated, incomplete) is a result, never an exception. Excepti
 of the model; each message gives the problem, its location and a remedy.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """Tunes Python's cyclic garbage collector for work that builds many long-lived objects."""
 
-from __future__ import annotations
-
 import gc
 from contextlib import contextmanager
 from typing import TYPE_CHECKING

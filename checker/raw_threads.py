@@ -1,7 +1,5 @@
 """Starts threads without `threading`, which checks of kazoo code patch, and whose locks a signal handler must avoid."""
 
-from __future__ import annotations
-
 from _thread import start_new_thread  # by name, because of the same patches
 
 TYPE_CHECKING = False

@@ -1,7 +1,5 @@
 """Spelling suggestions for unknown names."""
 
-from __future__ import annotations
-
 import inspect
 import re
 import traceback

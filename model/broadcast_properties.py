@@ -5,8 +5,6 @@ or a falsy ``because(...)`` that explains the violation; its server arguments ap
 `properties` has the definitions and their sources.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Ensemble configurations (versioned member lists) and the membership changes between them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The history variable of all deliveries, with which `zab` and `zookeeper` compare servers across crashes."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from typing import TYPE_CHECKING
 

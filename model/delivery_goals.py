@@ -1,7 +1,5 @@
 """The coverage goals of the invariants on delivery, which `zab` and `zookeeper` share."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Formats counts, server names and transactions for violation messages and step descriptions."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import is_next_zxid

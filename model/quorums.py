@@ -7,8 +7,6 @@ The results match ZooKeeper's ``QuorumMaj`` and ``QuorumHierarchical``, includin
 weight zero do not count, and division truncates toward zero as in Java, which matters for negative weights.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

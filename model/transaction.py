@@ -1,7 +1,5 @@
 """Transactions and zxids, shared by all ZooKeeper models."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The files of an evidence directory: HTML page, diagram, trace or events, and a README that describes the failure."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from shlex import join

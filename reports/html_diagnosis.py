@@ -3,8 +3,6 @@
 A page that shows the result needs ``diagnosis.css`` and ``copy.js``.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import TYPE_CHECKING
 

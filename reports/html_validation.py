@@ -1,7 +1,5 @@
 """Builds the content of the HTML report of a validation. `reports.diagram.page` renders it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -7,8 +7,6 @@ key's description from the field's docstring; see ``docs/site/json_objects.py``.
 The tables refer to classes by name only, so that writing one command's result does not import the others' modules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ The test for a discovered defect fails until the defect is fixed. The test for a
 as long as the checker detects it.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The tables of the incident timeline in the HTML report."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.page import ReportColumn, ReportTable

@@ -1,7 +1,5 @@
 """Measures which transitions, roles and phases of the model a recording exercises."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 

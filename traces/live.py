@@ -4,8 +4,6 @@ An interim outcome is computed by finishing a deep copy of the rules, so its cos
 Explaining each past election costs even more, so `LiveValidator.assess` leaves that until an outcome is printed.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from contextlib import suppress

@@ -4,8 +4,6 @@ The event schema, the log reader, the diagnosis and the reports all take their s
 needs a row there, and an example of each of its messages in ``tests/traces/symptom_examples.py``.
 """
 
-from __future__ import annotations
-
 from dataclasses import KW_ONLY, dataclass
 from enum import Enum, auto
 from typing import NamedTuple

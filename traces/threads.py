@@ -1,7 +1,5 @@
 """Runs independent jobs on several threads. This helps if they spend their time in C code that releases the GIL."""
 
-from __future__ import annotations
-
 import resource
 import threading
 from collections import deque

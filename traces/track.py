@@ -1,7 +1,5 @@
 """Track names and the numbering of events within a track."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Successor tests for zxids, and a range-compressed zxid sequence whose size is independent of the trace length."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import OrderedDict, deque
 

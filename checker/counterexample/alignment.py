@@ -6,8 +6,6 @@ another one. Every edit must keep the observation, or give the next one. The sea
 failure does not prove that no matching run exists.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from heapq import heappop, heappush

@@ -1,7 +1,5 @@
 """Replays a counterexample on the model without the bug, to show where the two diverge."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any

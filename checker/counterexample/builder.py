@@ -4,8 +4,6 @@ An engine supplies only the instance and choices of each step. Everything shown 
 own functions, and an engine defect cannot yield a false counterexample.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

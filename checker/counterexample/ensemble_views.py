@@ -1,7 +1,5 @@
 """Builds the `EnsembleView` of each state of a run, for a model that has an `EnsembleSpec`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import replace
 from functools import lru_cache

@@ -4,8 +4,6 @@ The engine that meets the exception attaches a function that finds the path to i
 path and raises the exception again, so the message and the trace agree even if symmetry has renamed the ids.
 """
 
-from __future__ import annotations
-
 import traceback
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple

@@ -5,8 +5,6 @@ instance or disables it in every state. In a strongly connected component that a
 that visits a witness for each instance is one.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 

@@ -4,8 +4,6 @@ Few steps of a trace matter to one transaction. A `Lifecycle` keeps only the fau
 actor's role, the subject's location or its status.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ Transitions do not declare their messages. Each step is run again through an acc
 writes of the cells that hold in-flight messages (`Cell.in_transit`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Keeps stored traces replayable after a model has started to require one step before another."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.evaluator import PathStep

@@ -4,8 +4,6 @@ The run's steps cannot show that. The property is violated only if no run that c
 goal or a bound, so a fix can remove the violation and leave every stored step enabled.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from random import Random
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ Steps are matched by transition name and rendered arguments. A trace that no lon
 only that schedule: it is no evidence that the property holds.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 

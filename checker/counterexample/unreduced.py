@@ -4,8 +4,6 @@ For each unreduced run, the reduced model must have a run that is no longer and 
 goals. A shortest reduced path whose steps the unreduced model can take is then a shortest path of that model too.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ here it would be lost. A detached proxy rejects such a write at once. An ordinar
 its earlier content when the transition ends.
 """
 
-from __future__ import annotations
-
 import dis
 import gc
 import sys

@@ -3,8 +3,6 @@
 Unlike its name, the key of a class is unique in the process.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from types import UnionType
 from typing import Any, Union, get_args, get_origin

@@ -8,8 +8,6 @@ A state's fingerprint includes the class names of its values, and checkpoints st
 - ``modules``: the modules that have defined them, the current one last. Pickles name the module of their time.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

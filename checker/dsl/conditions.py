@@ -6,8 +6,6 @@ expressions that may have produced it decide (see `origins`). Shipped models are
 parsing of their source.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import AsyncIterator, Awaitable, Iterator, ValuesView

@@ -1,7 +1,5 @@
 """`DictOf`: a state field that holds a dict whose keys are not fixed by the initial state."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator, Mapping, MutableMapping
 from copy import copy

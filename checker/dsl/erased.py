@@ -3,8 +3,6 @@
 Reading it raises `PremiseError`, so that a changed model cannot pass a check on a made-up value.
 """
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn

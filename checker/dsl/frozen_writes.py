@@ -3,8 +3,6 @@
 Such a call cannot be intercepted, so the check reads the function's source. It does not follow calls.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import textwrap

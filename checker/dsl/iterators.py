@@ -1,7 +1,5 @@
 """Rejects iterators that outlive one call of a model function: every later use would find them exhausted."""
 
-from __future__ import annotations
-
 import dis
 import gc
 import itertools

@@ -4,8 +4,6 @@ Two processes that are suspended at the same instruction and differ only in dead
 their states can be merged.
 """
 
-from __future__ import annotations
-
 import dis
 from functools import cache
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Tells the exceptions of a model's code from those that only pass through it, and describes them."""
 
-from __future__ import annotations
-
 import signal
 import traceback
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Builds proxy classes: subclasses of a model's classes whose instances keep their fields in the checker's state."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import MutableMapping
 from functools import cache, cached_property

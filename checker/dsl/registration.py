@@ -1,7 +1,5 @@
 """Checks that keep a model's declarations from being dropped or misread without an error."""
 
-from __future__ import annotations
-
 import inspect
 from typing import TYPE_CHECKING, Any
 

@@ -5,8 +5,6 @@ composite value by its type and the numbers of its components (hash consing). It
 compare a component that it has stored before.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from functools import cache
 from typing import TYPE_CHECKING, Any

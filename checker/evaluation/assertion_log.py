@@ -6,8 +6,6 @@ that no state lies beyond the bound. Any other failure in a disabled step is dis
 includes a fault or an intervention, in which a bound is a guard.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import StopCause, StopReason

@@ -1,7 +1,5 @@
 """Makes the choices that select one branch of a decision tree: a conjunct of an invariant, or one run of a step."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import _sort_members

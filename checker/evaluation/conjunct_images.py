@@ -6,8 +6,6 @@ the images of all conjuncts in a state are true, they are then all the conjuncts
 The runs of a split step (see `set_choices`) are paired in the same way.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import cached_property
 from typing import TYPE_CHECKING, Any

@@ -14,8 +14,6 @@ The rewritten function asks a *selector* wherever the original forms a conjuncti
 variable that one conjunct assigns is therefore unbound in the others, and the selector watches shared objects.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import linecache

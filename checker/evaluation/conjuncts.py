@@ -9,8 +9,6 @@ Only ``True`` is accepted from a conjunct. After any other result or an exceptio
 violations and errors are exactly the interpreter's.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import itertools
 from enum import Enum, EnumType

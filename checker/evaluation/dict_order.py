@@ -9,8 +9,6 @@ its initial order; if a step assigns the keys in another order, a function that 
 test only samples the orders, the result says so.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache

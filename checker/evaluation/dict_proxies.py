@@ -1,7 +1,5 @@
 """Cells that stand for ``dict``, ``defaultdict``, ``Counter``, ``OrderedDict`` and subclasses."""
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict, defaultdict
 from collections.abc import ItemsView, KeysView, Mapping, ValuesView
 from copy import copy

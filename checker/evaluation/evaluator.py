@@ -3,8 +3,6 @@
 It defines the meaning of a model. The memoizing evaluators are optimizations, and are tested against it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain

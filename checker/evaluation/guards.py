@@ -1,7 +1,5 @@
 """Explains why a step is disabled: the false guard, its source location and the fields that it read."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

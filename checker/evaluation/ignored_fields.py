@@ -4,8 +4,6 @@ A search discards writes to these fields, so they are equal in all states. A tra
 This is sound only if nothing depends on the fields. TLC trusts a ``VIEW`` on that point; here, reading one is an error.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from zabcheck.checker.dsl.primitives import _narration_enabled, append, ignored_writes

@@ -4,8 +4,6 @@ Model functions are deterministic, so this gives the interpreter's results. It b
 from its first step, also in a scope whose states rarely repeat.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import has_user_code

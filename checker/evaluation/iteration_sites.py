@@ -6,8 +6,6 @@ side effects.
 `find_chosen_attribute` recognizes the narrower case in which only one item is used.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import dataclasses

@@ -5,8 +5,6 @@ a decision tree over its reads, which is sound because model functions are deter
 exposed for partial-order reduction: two steps commute if neither writes a field that the other reads or writes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

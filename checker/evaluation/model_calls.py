@@ -1,7 +1,5 @@
 """Calls transitions and properties, and detects the uses of state objects that would behave differently in Python."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs, reject_lost_writes

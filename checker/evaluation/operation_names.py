@@ -3,8 +3,6 @@
 Journals store names, because functions cannot be stored. Two functions share a name only if they are the same.
 """
 
-from __future__ import annotations
-
 import sys
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Tests whether a model function depends on the order of a dict, by running it with the keys in other orders."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.dict_order import iteration_logs

@@ -4,8 +4,6 @@ A test reads the state through the engine's own accessor. A memoizing engine the
 in which the test would pass too.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs

@@ -4,8 +4,6 @@ Model functions are deterministic, so a result depends only on the values read. 
 `MemoizedEvaluator` both key their decision trees by the ids of these values.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Hints that name the replacement for a mutable value that a state field cannot hold."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import Any
 

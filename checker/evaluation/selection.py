@@ -1,7 +1,5 @@
 """The part of a model that one search evaluates: all transitions and the selected properties."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ With symmetry reduction, all images of a member share its bucket, which therefor
 selects one of those images, and is abandoned unless the set contains it.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require

@@ -6,8 +6,6 @@ that bucket. A bucket rarely holds more than one member, so the paths after thes
 which the set has that member.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from itertools import chain, permutations, product
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -10,8 +10,6 @@ Reading, replacing, removing or moving a shared object causes no warning. The wa
 error``. The second search has no checkpoint.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -4,8 +4,6 @@ The function runs twice: on the usual proxies, and *with references*. In the sec
 hold one proxy, and an assignment stores the object itself. See `sharing`.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from functools import cached_property, partial, reduce

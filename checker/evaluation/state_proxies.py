@@ -6,8 +6,6 @@ replaced object keep the old values: its proxy is rebound to a snapshot. The sna
 drops the old object does not depend on its values.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from functools import partial
 from operator import getitem

@@ -5,8 +5,6 @@ In the tree, mutable dataclasses are records and dicts are fixed-key maps; cells
 objects and read and write the fields through a `StateAccessor`.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from collections import OrderedDict, deque
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The memory that this process can use: the physical memory, or less under the limit of a Linux control group."""
 
-from __future__ import annotations
-
 import os
 import re
 import resource

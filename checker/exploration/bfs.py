@@ -3,8 +3,6 @@
 It is slow but simple. It is the reference for the native engine, and the fallback if the native core was not built.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.failure import attach_path, find_failing_state

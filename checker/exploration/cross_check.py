@@ -5,8 +5,6 @@ object that it stands for. The cross-check carries plain objects along the repor
 the state space and seeded random walks. It covers a small model completely.
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The results of a check that a limit or Ctrl-C stops: before the search, during it, or while its result is built."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Finds the shortest trace to an exception that has ended a search or a simulation."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

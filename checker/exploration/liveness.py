@@ -11,8 +11,6 @@ A bound is `require_bound` or a constraint. A property
 - is otherwise undecided.
 """
 
-from __future__ import annotations
-
 import traceback
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The interpreted engine's liveness graph, built on networkx. It is the reference semantics of liveness."""
 
-from __future__ import annotations
-
 from copy import copy
 from functools import cached_property
 from operator import itemgetter

@@ -3,8 +3,6 @@
 Every front end takes its verdict from `require_evidence`. A violation always stays a violation.
 """
 
-from __future__ import annotations
-
 import copy
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ The plain objects keep their identity, as in Python. If a difference disappears 
 them, it becomes a warning, and they are copied from then on.
 """
 
-from __future__ import annotations
-
 import traceback
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, NoReturn

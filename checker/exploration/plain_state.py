@@ -4,8 +4,6 @@ This module is the oracle for the state proxies, so it must not use them or the 
 on the copy, and compares the outcome with a proxy through attribute and item access alone.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import gc
 from collections import OrderedDict, defaultdict

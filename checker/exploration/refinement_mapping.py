@@ -3,8 +3,6 @@
 Refinement is expressed as an invariant on initial states and a step property, so every engine and report supports it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any

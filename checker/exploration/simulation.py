@@ -1,7 +1,5 @@
 """The parameters of a simulation, and a generator of random numbers. `zabcheck.checker.walks` takes the walks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from zabcheck.checker.errors import UsageError

@@ -3,8 +3,6 @@
 The graph is built with the interpreter, and is rejected if it is too large to draw.
 """
 
-from __future__ import annotations
-
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any
 

@@ -3,8 +3,6 @@
 Only the first search gives results: the second has more states if equal states differ in what they share.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING

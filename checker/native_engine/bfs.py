@@ -1,7 +1,5 @@
 """Breadth-first search with the native engine: Python drives the levels and resolves misses, and C expands states."""
 
-from __future__ import annotations
-
 import gc
 import math
 import time

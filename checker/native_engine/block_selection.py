@@ -5,8 +5,6 @@ cache. Records that change together, or rarely, have few more rows merged than a
 these are. The choice affects only performance, never a result.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import TYPE_CHECKING
 

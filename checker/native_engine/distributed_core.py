@@ -3,8 +3,6 @@
 A hash of a state determines its rank; see ``csrc/search/rank_exchange.c``.
 """
 
-from __future__ import annotations
-
 import glob
 import socket
 import time

@@ -8,8 +8,6 @@ whether the misses will fall. The native search is therefore only paused. The la
 repeats, so a trial that clearly lost is not tried again.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from collections import deque

@@ -5,8 +5,6 @@ probe wastes little. After the probe, abandoning the trial discards more work, s
 engine would be faster. This hysteresis also keeps timing noise from ending a trial that is far ahead.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.dsl.declarations import PropertyKind

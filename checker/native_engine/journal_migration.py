@@ -5,8 +5,6 @@ treatment has changed. Such paths are dropped, and the search evaluates them aga
 its value ids; slots, lookup tables and leaves are renumbered.
 """
 
-from __future__ import annotations
-
 from itertools import count
 from typing import TYPE_CHECKING, Any
 

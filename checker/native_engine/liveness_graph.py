@@ -1,7 +1,5 @@
 """The native engine's liveness graph, which is built and decomposed into components in C (``csrc/liveness``)."""
 
-from __future__ import annotations
-
 from bisect import bisect
 from contextlib import contextmanager
 from itertools import accumulate, groupby

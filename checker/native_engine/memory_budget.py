@@ -1,7 +1,5 @@
 """Divides the memory limit of the process between Python and the C core."""
 
-from __future__ import annotations
-
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.available_memory import AVAILABLE_SHARE, read_available_memory
 from zabcheck.checker.exploration.problem import read_current_memory

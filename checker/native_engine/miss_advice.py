@@ -1,7 +1,5 @@
 """Explains why a function keeps missing, and how to rewrite it if a loop is the cause."""
 
-from __future__ import annotations
-
 import ast
 from typing import TYPE_CHECKING
 

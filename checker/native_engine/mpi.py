@@ -10,8 +10,6 @@ continues if a lost link returns, and Open MPI's default keepalive detects a dea
 speed across a real network has not been measured; ``benchmarks/two_ranks.py`` times two local ranks.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import traceback

@@ -4,8 +4,6 @@ A step that changes none of these blocks stays on its rank, so they should chang
 values to spread the states evenly. A sample of steps shows both. The choice affects only performance, never a result.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from operator import ne

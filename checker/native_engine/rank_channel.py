@@ -1,7 +1,5 @@
 """Nonblocking messages between all MPI ranks, so that states travel while the ranks search."""
 
-from __future__ import annotations
-
 import sys
 from collections import deque
 from contextlib import contextmanager

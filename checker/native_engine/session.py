@@ -1,7 +1,5 @@
 """Pairs the C core with its table builder."""
 
-from __future__ import annotations
-
 from array import array
 from contextlib import suppress
 from dataclasses import replace

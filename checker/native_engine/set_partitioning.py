@@ -5,8 +5,6 @@ or tests one message depends only on the part that holds that message, and a par
 most 256 values.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

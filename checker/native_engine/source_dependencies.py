@@ -4,8 +4,6 @@ Import statements are followed rather than objects, because an imported constant
 standard library, other installed distributions and `zabcheck.checker` are not followed.
 """
 
-from __future__ import annotations
-
 import ast
 import importlib.util
 import os

@@ -1,7 +1,5 @@
 """The choices that the native engine makes before it builds any table. Changing one needs a new core."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 

@@ -1,7 +1,5 @@
 """Memory for the packed states of the liveness graph, which large graphs keep in a temporary file."""
 
-from __future__ import annotations
-
 import math
 import mmap
 import os

@@ -19,8 +19,6 @@ A conjunct of an invariant, or a run of a split step, is checked like an instanc
 are rejected.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import reduce
 from itertools import chain

@@ -9,8 +9,6 @@ proved for Python code, so the builder tests it: it repeats a sample of the eval
 contradict each other.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import reduce
 from itertools import islice

@@ -1,7 +1,5 @@
 """Hashes a field's value under every permutation of the symmetry group."""
 
-from __future__ import annotations
-
 from hashlib import blake2b
 from operator import add
 from typing import TYPE_CHECKING, Any

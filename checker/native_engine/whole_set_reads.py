@@ -4,8 +4,6 @@ Such a set has a new value in nearly every state, so the transition misses in ne
 few dozen states, long before `fallback` can measure a miss rate.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

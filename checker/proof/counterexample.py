@@ -1,7 +1,5 @@
 """Converts a z3 model to a small finite counterexample, and confirms it by evaluation in Python."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cmp_to_key
 from itertools import product

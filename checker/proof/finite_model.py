@@ -3,8 +3,6 @@
 The individuals of a sort are indexed from 0, in ascending order if the sort is ordered.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

@@ -8,8 +8,6 @@ sequences or arrays, so formulas whose quantifier alternations form no cycle amo
 an ordered sort. Use `equal` for logical equality, because ``==`` compares the Python objects.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

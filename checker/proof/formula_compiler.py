@@ -6,8 +6,6 @@ rather than all individuals, as in a nested-loop join, because relations are spa
 The generated code takes the relations ``R``, the function tables ``F`` and the index ranges ``D``, each by name.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Numbers the states of a model as a search reaches them, and labels each step with the steps of a theory."""
 
-from __future__ import annotations
-
 from functools import partial
 from struct import Struct
 from typing import TYPE_CHECKING, Any, NamedTuple, cast

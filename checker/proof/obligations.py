@@ -1,7 +1,5 @@
 """Generates the proof obligations (verification conditions) of an inductive invariant."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

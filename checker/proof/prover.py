@@ -1,7 +1,5 @@
 """Proves a theory by giving each obligation to z3, and retries with other seeds if z3 gives up."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -7,8 +7,6 @@ on plain numbers; an unsatisfiable query proves that no such set exists.
 z3 is slow to load, so no other module of the checker imports this one.
 """
 
-from __future__ import annotations
-
 import math
 import time
 from dataclasses import replace

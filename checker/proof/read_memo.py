@@ -4,8 +4,6 @@ Each function has a decision tree over its reads. This is sound if it is determi
 changes. Several small functions need fewer evaluations than one large one, whose paths would combine all of theirs.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, cast
 
 if TYPE_CHECKING:

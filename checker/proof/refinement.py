@@ -11,8 +11,6 @@ results. The mapping's functions are memoized by the fields that they read, and 
 A complete search shows refinement only within the model's scope, and only relative to the given mapping.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import Counter
 from dataclasses import dataclass, field, replace

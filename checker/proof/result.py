@@ -1,7 +1,5 @@
 """Result types of proofs and refinement checks."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal

@@ -1,7 +1,5 @@
 """Exports obligations as SMT-LIB scripts for other solvers. An obligation is proved if its script is ``unsat``."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

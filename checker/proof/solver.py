@@ -1,7 +1,5 @@
 """Encodes proof obligations for z3 and solves them. Only ``unsat`` counts as proved."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass

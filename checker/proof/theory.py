@@ -5,8 +5,6 @@ Relations without an update keep their value, so no frame conditions are needed.
 is obtained by substituting the updates for the relations.
 """
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import Format
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Executes a theory on numbered states, and memoizes each formula by the relations that occur in it."""
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import compress
 from operator import itemgetter, ne

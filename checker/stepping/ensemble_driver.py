@@ -1,7 +1,5 @@
 """Drives a model that has an `EnsembleSpec`: the controls of its picture, and running until the servers are idle."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import Control

@@ -4,8 +4,6 @@ Every request identifies a state by the index of an initial state and the names 
 stateless, so such a path can be shared as text and means the same in any process with the same model and scope.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
 import random

@@ -4,8 +4,6 @@ The caller chooses the steps: an interactive user, a stored schedule or a proper
 across processes, so a path can be stored as text; a model that has changed since may lack one of its steps.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """A stepper for which an exception in a transition or property is a fact about a state, which the user can inspect."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import ContractError

@@ -1,7 +1,5 @@
 """Runs the walks of a simulation in the order of their numbers, up to the first violation, and shrinks that one."""
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import nullcontext
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """Searches the states after the current one for a fair run that avoids the goal of an ``eventually`` property."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.lasso import collect_fairness, find_fair_lasso

@@ -4,8 +4,6 @@ As in a search, a goal is required from its trigger until it is true or, except 
 states are kept and examined later, because a fault cancels most obligations before they matter.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:

@@ -4,8 +4,6 @@ Each instance has a mean delay. In every step all instances draw an exponentiall
 with the least is taken. No draw depends on which instances are tried, so skipping disabled ones changes no walk.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from math import exp, log
 from random import Random

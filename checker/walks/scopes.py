@@ -4,8 +4,6 @@ An option is not drawn if the caller sets it, or if a variant or a property need
 model from `Model.make_preset`, or if the caller passes a scope object.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from random import Random

@@ -1,7 +1,5 @@
 """Shrinks a walk that violates a property: deletes steps and lowers options while the same property fails."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 

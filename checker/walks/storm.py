@@ -7,8 +7,6 @@ occurs. Each storm favors some kinds of events and omits others.
 An event comes in a burst, once the protocol is idle, by chance, or right after a randomly chosen kind of step.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from math import exp, inf
 from operator import index

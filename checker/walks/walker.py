@@ -7,8 +7,6 @@ reach them again. Most storms leave one request for the fair phase, to test that
 A walk can miss a goal by bad luck, so a search of up to `MAX_STATES` states must confirm a liveness violation.
 """
 
-from __future__ import annotations
-
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import chain

@@ -4,8 +4,6 @@ A process only saves time. If it ends early for any reason, the main process com
 meets and reports any error itself.
 """
 
-from __future__ import annotations
-
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Finite instances of abstract Zab, on which transitions can be executed without a solver."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import combinations
 from string import ascii_uppercase

@@ -12,8 +12,6 @@ quantifiers alternate in one direction only: from epochs and transactions to quo
 (`discarded`) instead.
 """
 
-from __future__ import annotations
-
 from zabcheck.checker.proof.formula import equal, exists, forall, iff
 from zabcheck.checker.proof.theory import NamedFormula
 from zabcheck.model.abstract.protocol import (

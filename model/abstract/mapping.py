@@ -4,8 +4,6 @@ After each step of a model, it and abstract Zab must agree on each server's epoc
 ``zookeeper``, they must also agree on each leader's history and counted ACKs.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from operator import getitem
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ A conjunct that z3 cannot prove shows only that this invariant is too weak for t
 has a concrete counterexample. A mutant without one is harmless: the same invariant proves it safe.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

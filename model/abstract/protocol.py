@@ -11,8 +11,6 @@ A follower adopts the leader's history in the order that ZooKeeper has used sinc
 acknowledges NEWLEADER (`acknowledge_newleader`). A server may crash between any two of these steps.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.proof.formula import (

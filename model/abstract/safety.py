@@ -8,8 +8,6 @@ Step properties are stated with `ensure` in `protocol`: an epoch gets one leader
 the end of the log, deliveries are in order, and no delivered transaction is truncated.
 """
 
-from __future__ import annotations
-
 from zabcheck.checker.proof.formula import equal, exists, forall
 from zabcheck.checker.proof.theory import NamedFormula
 from zabcheck.model.abstract.protocol import (

@@ -5,8 +5,6 @@ abstract state remembers promises, histories and acknowledgements that the model
 each server's acceptedEpoch, currentEpoch, log and deliveries are compared.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import combinations
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ A transaction counts as delivered once it is both applied and on disk, because t
 the log thread.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import permutations
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@
 - Demonstrates: `SetOf` and several initial states.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from itertools import product
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@
 - Demonstrates: `choose` and ``fair=False``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import product
 from typing import TYPE_CHECKING

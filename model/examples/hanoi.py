@@ -5,8 +5,6 @@
 - Demonstrates: guards and a goal.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from zabcheck.checker import Model, option, require

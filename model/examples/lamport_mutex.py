@@ -6,8 +6,6 @@
 - Demonstrates: `Channel` and bounded clocks.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from itertools import combinations, permutations
 

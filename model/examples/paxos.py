@@ -6,8 +6,6 @@
 - Demonstrates: message classes, quorums and symmetry.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from dataclasses import dataclass, field
 from itertools import combinations, product

@@ -6,8 +6,6 @@
 - Demonstrates: program counters and liveness.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@
 - Demonstrates: records.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from zabcheck.checker import Model, option, require

@@ -9,8 +9,6 @@ For brevity, votes and entries pass between servers atomically instead of in mes
 - Demonstrates: atomic steps instead of messages.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from dataclasses import dataclass, field
 from itertools import combinations, permutations, product

@@ -5,8 +5,6 @@
 - Demonstrates: duplicated messages.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from dataclasses import dataclass, field
 from enum import Enum

@@ -4,8 +4,6 @@ The client that sees all registrations creates the persistent node ``/open``. Co
 clients delete their nodes after passing.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

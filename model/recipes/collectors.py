@@ -10,8 +10,6 @@ K`` lets N collectors be late or crash until they have sent K heartbeats. From t
 keep that search small with other faults enabled, add ``--crashes 0``.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import combinations

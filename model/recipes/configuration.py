@@ -3,8 +3,6 @@
 A watch event carries no data, so a subscriber reads the node again and sets the next watch in the same request.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

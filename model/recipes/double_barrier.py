@@ -4,8 +4,6 @@ As in ZooKeeper's recipe, a client watches ``/ready`` before registering. Otherw
 between its count and its watch.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

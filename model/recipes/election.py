@@ -4,8 +4,6 @@ A paused master may resume after its session has expired. Each master therefore 
 fencing token, and the protected resource rejects older tokens.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.recipes.requests import (

@@ -8,8 +8,6 @@ The number of heartbeats is bounded. The last one stands for a collector that st
 assumption, every live collector would end up declared dead. A reliable collector starts with its last heartbeat.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

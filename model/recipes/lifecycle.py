@@ -1,7 +1,5 @@
 """Per-client status lines for the summary of a recipe's counterexample."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Standing

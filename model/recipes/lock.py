@@ -3,8 +3,6 @@
 In a trace, ``/lock/c1.1-0`` is the znode of client ``c1``, session 1, with sequence number 0.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.recipes.requests import (

@@ -1,7 +1,5 @@
 """Naming recipe: sequential nodes yield unique numbers as long as their parent is never deleted."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ The ``str`` of a request or event is its form in a rendered state. ``zabcheck re
 traces, so it must stay stable; the wording of steps is here instead.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import singledispatch
 from typing import TYPE_CHECKING, Any

@@ -3,8 +3,6 @@
 The steps are those of the lock recipe. The additional property is that no client is overtaken.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

@@ -8,8 +8,6 @@ Transactions are applied lazily, only when the client could observe them. This r
 observable behaviour.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import islice

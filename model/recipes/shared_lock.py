@@ -1,7 +1,5 @@
 """Read/write lock recipe: a reader waits for earlier writers, and a writer waits for all earlier clients."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The leader's data tree, and the transactions that writes and session expiries produce."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

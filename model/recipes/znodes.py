@@ -4,8 +4,6 @@ Each request extends one in `requests`, so the service treats it as the same kin
 child counts distinguish many otherwise equal states, so a `StatTree` maintains only the fields that it is asked to.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

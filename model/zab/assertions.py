@@ -3,8 +3,6 @@
 A real ZooKeeper server throws an exception or exits in these situations.
 """
 
-from __future__ import annotations
-
 from zabcheck.model.zab.scope import model
 
 state_consistent = model.assertion("StateConsistent")

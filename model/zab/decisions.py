@@ -5,8 +5,6 @@
 
 # ruff: noqa: ARG002 - some arguments are used only by subclasses
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Without them, the states are exactly those of the specification. They record as 
 recorded fact splits otherwise equal states.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

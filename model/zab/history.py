@@ -5,8 +5,6 @@ a transition on the values that it read, so narrow reads give more cache hits. T
 projections and updates; the methods of `History` document them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import TYPE_CHECKING, cast

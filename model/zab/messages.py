@@ -3,8 +3,6 @@
 ``epoch`` and ``zxid`` correspond to the specification's ``mepoch`` and ``mzxid``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A comment gives the specification's name of a field where it differs. Fields are
 memoizes a transition on the fields that it reads.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING

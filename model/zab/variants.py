@@ -6,8 +6,6 @@ small scopes, which shows that every property can fail.
 
 # ruff: noqa: ARG002 - an override may ignore arguments
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Describes the bounds of a search in words, for the summary of a pass."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.scope import format_flags, list_options

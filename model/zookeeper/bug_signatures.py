@@ -4,8 +4,6 @@ Several bugs share the switch ``newleader``, and the fix of ZOOKEEPER-4882 disab
 that such a switch makes impossible need not show the bug, so each of these bugs has a test of its own mechanism.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -9,8 +9,6 @@ No directory has an older, fuzzy or damaged snapshot, or an ``acceptedEpoch`` ab
 The functions only slice tuples, so that a fault in the storage code cannot remove the directories that would expose it.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from itertools import combinations_with_replacement
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Describes each server's role and its copy of one transaction, for the summary of a counterexample."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

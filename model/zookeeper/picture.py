@@ -1,7 +1,5 @@
 """Describes a state for the ensemble picture, and names the steps that a user takes on it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView, EntryView, MessageView, ServerView

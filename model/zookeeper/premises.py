@@ -10,8 +10,6 @@ If a handler reads an erased value, a vote-by-vote check repeats its search with
 abstract election is inconclusive, and names the function and the field.
 """
 
-from __future__ import annotations
-
 from copy import copy
 from dataclasses import dataclass, fields, replace
 from itertools import permutations, product

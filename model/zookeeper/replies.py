@@ -4,8 +4,6 @@ A crash drops the packets in transit, so a reply that precedes its write within 
 The switches that omit a write altogether are exempt, because the search shows the harm that they do.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import format_zxid_list

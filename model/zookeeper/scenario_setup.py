@@ -1,7 +1,5 @@
 """Builds the initial states of the scenarios directly, instead of running the steps that lead to them."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import Zxid

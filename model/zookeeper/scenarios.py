@@ -7,8 +7,6 @@ An act's remark is the caption of each of its steps, so it must be true througho
 acts have no steps: they describe the initial state and the outcome.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Act, Claim, Do, Let, Script

@@ -8,8 +8,6 @@ has a state for each voter, in which it leads and no message is in transit. With
 leader, because all logs are empty and the higher id wins a tie.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

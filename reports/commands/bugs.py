@@ -1,7 +1,5 @@
 """Output of ``zabcheck bugs --jars``: the outcome of each bug on a build, with its evidence."""
 
-from __future__ import annotations
-
 import shlex
 from collections import Counter
 from typing import TYPE_CHECKING, Any

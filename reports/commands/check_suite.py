@@ -1,7 +1,5 @@
 """Converts the result of ``check`` or ``simulate`` to a CI suite with one case per property."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

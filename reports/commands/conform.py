@@ -1,7 +1,5 @@
 """Output of ``zabcheck conform``, which replays random model traces on real servers."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """The status updates of ``zabcheck validate --follow``, as text and as JSON Lines."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from datetime import UTC, datetime

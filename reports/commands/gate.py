@@ -1,7 +1,5 @@
 """Output of ``zabcheck gate``: progress while the checks run, and the final result."""
 
-from __future__ import annotations
-
 import io
 from collections import Counter
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The labelled lines of a check's result: its guarantees, scopes, bounds and remarks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """A recovery plan in JSON, as both ``validate`` and ``check restart`` report it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports import json_keys

@@ -1,7 +1,5 @@
 """A recovery plan on the terminal, as both ``validate`` and ``check restart`` print it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from rich.text import Text

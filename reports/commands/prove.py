@@ -1,7 +1,5 @@
 """Output of ``zabcheck prove``: one line per proof stage as it finishes, the verdict, and the JSON report."""
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, NamedTuple

@@ -3,8 +3,6 @@
 A *blocking set* (a "loss" in `QuorumAnalysis`) is a minimal set of servers whose failure leaves no quorum.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from math import comb
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """Output of ``zabcheck quorum`` for a membership change: quorum intersection, and which servers must be running."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """Output of ``zabcheck refine``, which checks that a model refines the proved abstract protocol."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """The report of ``zabcheck check --release R --quorum FILE``, as text and as JSON."""
 
-from __future__ import annotations
-
 from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any

@@ -3,8 +3,6 @@
 The functions take the commands' JSON objects, so that text and JSON have one source.
 """
 
-from __future__ import annotations
-
 from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple

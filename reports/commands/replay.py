@@ -1,7 +1,5 @@
 """Output of ``zabcheck replay``: a stored trace replayed on the model and, optionally, on servers."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Literal

@@ -1,7 +1,5 @@
 """The report of ``check restart``: the recovery plan, the disks and the start orders, as text and as JSON."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 

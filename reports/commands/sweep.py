@@ -1,7 +1,5 @@
 """Output of a sweep: one query checked in several scopes, shown as a table."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The incident timeline and the disruptions in the JSON report."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports.commands.plan import serialize_plan

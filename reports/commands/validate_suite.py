@@ -1,7 +1,5 @@
 """Converts the outcome of a validation to a suite of test cases for CI formats."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

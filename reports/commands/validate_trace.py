@@ -1,7 +1,5 @@
 """Terminal and JSON output of validating a trace against a model."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The lines that describe random walks: how many ran, and what they reached."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import SUITE_NAME, abbreviate_names

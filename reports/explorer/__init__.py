@@ -6,8 +6,6 @@ exceptions are the SVG diagrams, in which all text is already escaped.
 May import ``reports.diagram``, ``reports.text`` and the result types of ``checker``.
 """
 
-from __future__ import annotations
-
 from importlib.resources import files
 
 from zabcheck.reports.diagram import ensemble_svg

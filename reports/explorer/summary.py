@@ -1,7 +1,5 @@
 """The summary at the top of an explorer page: the violation, and links to the events that led to it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.reports.text.lifecycle import (

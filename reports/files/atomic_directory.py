@@ -1,7 +1,5 @@
 """Output directories that are replaced as a whole and never left partially written."""
 
-from __future__ import annotations
-
 import errno
 import os
 import re

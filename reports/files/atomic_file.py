@@ -1,7 +1,5 @@
 """Output files that are replaced atomically and never left partially written."""
 
-from __future__ import annotations
-
 import errno
 import os
 import stat

@@ -3,8 +3,6 @@
 The commands of a recovery plan stay apart from the sentences, so that each format can show them whole.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.incident import format_sentences

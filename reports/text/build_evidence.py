@@ -1,7 +1,5 @@
 """Sentences for the observations that decide whether a ZooKeeper build has a bug."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.builds.result import EvidenceKind

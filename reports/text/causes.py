@@ -1,7 +1,5 @@
 """The causes of disruptions as labelled lines: those of the ongoing ones, and separately the earlier ones."""
 
-from __future__ import annotations
-
 from itertools import accumulate, permutations
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The caveats of a validation, which every front end shows."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.report_data import CAVEAT_LABELS, Caveat

@@ -1,7 +1,5 @@
 """The errors that servers logged, as clauses."""
 
-from __future__ import annotations
-
 from itertools import permutations
 from typing import TYPE_CHECKING
 

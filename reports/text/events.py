@@ -1,7 +1,5 @@
 """Formats the events and findings of a recording as text."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 import msgspec

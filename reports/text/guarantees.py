@@ -1,7 +1,5 @@
 """Labelled lines on how well a recording shows the two guarantees."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import KEEP_LOGS, format_servers

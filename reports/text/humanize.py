@@ -1,7 +1,5 @@
 """Human-readable counts, sizes, durations, rates and probabilities."""
 
-from __future__ import annotations
-
 import math
 
 from zabcheck.model.formatting import format_count as format_count  # noqa: PLC0414 - findings need it too

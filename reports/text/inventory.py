@@ -1,7 +1,5 @@
 """The text of an inventory: the facts about each folder, and how to settle a choice for good."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

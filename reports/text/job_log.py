@@ -5,8 +5,6 @@ GitHub's runner reads both standard streams. It executes a line that starts with
 must run last, on the text as it is printed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 

@@ -4,8 +4,6 @@ For a model, each sentence states what changed since the previous event. The ste
 named only where the change alone would be unclear: for a crash, a lost or recovered copy, and the root cause.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Text for the znodes that ZooKeeper's replay on a snapshot gets wrong."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import join_with_and

@@ -1,7 +1,5 @@
 """Labelled lines on lost data: what was lost, and where a copy is."""
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The text of a recovery plan, apart from its steps: what to find or choose first, and what the steps assume."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.inventory import describe_choice, list_inventory_fields

@@ -1,7 +1,5 @@
 """The shell commands of a recovery plan. Each is for a POSIX shell, also works as one line, and can be repeated."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 import shlex

@@ -1,7 +1,5 @@
 """The lines above a plan's steps on the causes that those steps do not remove, such as full disks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

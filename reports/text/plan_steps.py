@@ -1,7 +1,5 @@
 """The numbered steps of a recovery plan, each with its commands."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The labelled lines on probes that got no mode."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Text for the predicted recovery of data directories."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING

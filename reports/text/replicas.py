@@ -1,7 +1,5 @@
 """Text for the comparison of data trees and for saved ``srvr``, ``stat`` and ``mntr`` output."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch

@@ -5,8 +5,6 @@ by one visible character, which preserves lengths and hides nothing. Escaping fo
 renderers of those formats.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 

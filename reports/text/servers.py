@@ -1,7 +1,5 @@
 """The names of servers in reports. The placeholder id of an anonymous server is never shown."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and

@@ -1,7 +1,5 @@
 """One-sentence status updates for ``validate --follow``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import format_duration

@@ -1,7 +1,5 @@
 """The incident timeline as labelled lines."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and

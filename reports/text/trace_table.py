@@ -3,8 +3,6 @@
 Every step belongs to exactly one row. Consecutive minor steps are folded into a row that gives their range.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple

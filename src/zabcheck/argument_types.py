@@ -1,7 +1,5 @@
 """Argparse types for bounded integers, durations and memory sizes."""
 
-from __future__ import annotations
-
 import re
 from argparse import ArgumentTypeError
 from dataclasses import dataclass

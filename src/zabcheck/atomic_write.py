@@ -4,8 +4,6 @@ A writer holds an exclusive `flock` on its temporary file. The kernel releases t
 temporary file without a lock is an orphan.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import re

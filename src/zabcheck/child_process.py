@@ -1,7 +1,5 @@
 """Starts zabcheck's Python subprocesses so that they import no code from their working directory."""
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

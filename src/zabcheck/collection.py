@@ -7,8 +7,6 @@ Each script has its own session, so a signal to zabcheck does not reach it. Watc
 only zabcheck can write to, and clean up even after SIGKILL.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

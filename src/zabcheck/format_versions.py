@@ -3,8 +3,6 @@
 Increase a version when an existing reader would misread the new files. Adding a key does not require that.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from zabcheck import __version__

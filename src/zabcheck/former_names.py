@@ -3,8 +3,6 @@
 A model that still has a name keeps it, because a user's model may use it for something else.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 

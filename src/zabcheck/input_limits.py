@@ -3,8 +3,6 @@
 The docstring of a limit says what it applies to, and is copied to docs/reference/limits.md.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 KIB, MIB, GIB = 2**10, 2**20, 2**30

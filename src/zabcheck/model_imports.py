@@ -7,8 +7,6 @@ program, so a test can patch them. A command has one model and no calling progra
 If a model cannot be given its own module, it is refused with an error that names both modules.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 import sys

@@ -3,8 +3,6 @@
 Files are only read. An application may have its own ``lock.py``, and nobody has asked zabcheck to run that.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 import sys

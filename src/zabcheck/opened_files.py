@@ -1,7 +1,5 @@
 """Observes the files that this process opens and the directories that it lists."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

@@ -1,7 +1,5 @@
 """Builds `Options` and `Limits` from named values: parsed command-line arguments, or a pytest fixture's keywords."""
 
-from __future__ import annotations
-
 from argparse import ArgumentTypeError
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

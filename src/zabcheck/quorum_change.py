@@ -1,7 +1,5 @@
 """Checks whether an ensemble can safely change its configuration, by ``reconfig`` or by a rolling restart."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system

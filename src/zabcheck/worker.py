@@ -1,7 +1,5 @@
 """Runs a function in a forked process. The walks, the suite, the log scans and the gate all do so through `Worker`."""
 
-from __future__ import annotations
-
 import gc
 import multiprocessing
 import os

@@ -1,6 +1,7 @@
 """The public Python names are those of docs/reference/compatibility.md, and the manual uses no others."""
 
 import ast
+import inspect
 import re
 import subprocess
 import sys
@@ -48,6 +49,25 @@ def test_every_listed_name_imports(path):
     names = list_public_names(path)
     assert names
     assert [name for name in names if not hasattr(import_module(path), name)] == []
+
+
+def list_functions(value):
+    members = inspect.getmembers(value) if inspect.isclass(value) else ()
+    public = (each for name, each in members if name == "__init__" or not name.startswith("_"))
+    return [each for each in (value, *public) if inspect.isfunction(each) or inspect.ismethod(each)]
+
+
+@pytest.mark.parametrize("path", CELL_BY_MODULE)
+def test_every_listed_function_has_a_signature(path):
+    """A module needs the future import of annotations if these name something that only type checkers import."""
+    unresolved = set()
+    for name in list_public_names(path):
+        for function in list_functions(getattr(import_module(path), name)):
+            try:
+                inspect.signature(function)
+            except NameError:
+                unresolved.add(function.__module__)
+    assert unresolved == set()
 
 
 def test_the_manual_imports_only_listed_names():

@@ -5,8 +5,6 @@ header. If the events would still pass where the recording does not, or a file w
 ``has_doubtful_files``, and the export is at best inconclusive.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

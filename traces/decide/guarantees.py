@@ -1,7 +1,5 @@
 """Decides each guarantee of a recording from its leader changes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING

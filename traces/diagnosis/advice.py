@@ -8,8 +8,6 @@ With supplied disks and no serving quorum, only a checked plan lets a server sta
 stopped server with transactions that the last epoch omits.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Finds the first znodes that lost transactions changed, by decoding their copies."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from contextlib import suppress
 from operator import itemgetter

@@ -8,8 +8,6 @@ unambiguous, so causes that occur more than once are discarded. The relation is 
 Each edge also bounds the offset between two clocks, from which `history.clocks` estimates the skew.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from functools import cache
 from typing import TYPE_CHECKING, Any, NamedTuple

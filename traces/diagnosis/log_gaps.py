@@ -5,8 +5,6 @@ Whether it does depends on sizes that change with each write, and any serving se
 such gap counts. A server without data always gets a snapshot.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING
 

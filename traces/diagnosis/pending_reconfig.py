@@ -8,8 +8,6 @@ an ensemble may be restarted if its log and data directory, and those of each jo
 epoch or zxid.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

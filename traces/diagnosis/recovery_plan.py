@@ -6,8 +6,6 @@ inconclusive if the disks show signs of a loss, or if a start can lose a commit.
 history does not change it, because an ordinary failover leaves such files.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 

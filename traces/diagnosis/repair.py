@@ -6,8 +6,6 @@ an established leader, because that leader's quorum intersects the quorum of eve
 other servers to be running first.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk.epoch_files import ACCEPTED_EPOCH, CURRENT_EPOCH, EPOCH_FILES

@@ -4,8 +4,6 @@ That step is the first that violates the protocol or, if its note says "probably
 violation.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from datetime import timedelta, timezone

@@ -6,8 +6,6 @@ single pass gives a 1-minimal set if reproduction is monotonic in the set of eve
 one.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from operator import attrgetter
 from typing import TYPE_CHECKING

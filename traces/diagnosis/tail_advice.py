@@ -4,8 +4,6 @@ If a loss is reported or suspected, the server may have the last copy of a commi
 start, after a copy of its data directory.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

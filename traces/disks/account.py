@@ -1,7 +1,5 @@
 """The account of a stopped server's disk: its history, its epochs, its next start and its repair."""
 
-from __future__ import annotations
-
 import sys
 from array import array
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Compares the trees of two archives. The logs can continue although the snapshots were replaced."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

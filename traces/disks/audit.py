@@ -3,8 +3,6 @@
 That reads the disks again. Sound servers with digests and with linked logs do not need it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -3,8 +3,6 @@
 The purge keeps the newest snapshots that look finished, whether or not they load, and the logs that follow them.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """The records of several folders' transaction logs as one sequence."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 

@@ -1,7 +1,5 @@
 """Applies `loader` to the files of one data directory. It reads them itself, because events do not carry znodes."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import cache, partial, reduce
 from itertools import chain, pairwise

@@ -4,8 +4,6 @@ Copies have equal bytes, with two exceptions. A server with ``digest.enabled=fal
 releases in a DIFF. And only the header of a failed multi counts; see `fingerprint_txn`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import combinations, dropwhile
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Reads and compares the records of disks. After a reset or a restore, one zxid can stand for two transactions."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import product, starmap
 from operator import itemgetter

@@ -4,8 +4,6 @@ Without digests, a gap that all disks share shows only if one of the next `MAX_C
 znode that the missing ones changed, or creates a sibling of a znode that they created.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache

@@ -1,7 +1,5 @@
 """Finds the part of a disk that precedes the damage at its end, which the operator may choose to keep."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -13,8 +13,6 @@ For example, if a client deletes ``/a`` and then creates ``/a`` and ``/a/c`` dur
 The prediction omits ZOOKEEPER-3145, in which replaying a ``closeSession`` can leave a wrong Stat, data or ACL.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from contextlib import suppress
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A server logs a proposal before it is committed, so a later epoch may omit the e
 session only after the commit that created it, and a leader without a quorum soon stops proposing.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from itertools import pairwise
 from typing import TYPE_CHECKING, cast

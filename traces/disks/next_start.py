@@ -4,8 +4,6 @@
 module applies both for the server's build, and finds the files without which the start is correct.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Compares the newest tree with older snapshots. The zxids continue even if every server's tree was replaced."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Builds the tree that one disk should load: its snapshot, with each later transaction applied once, in order."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import parse_zxid_from_name

@@ -5,8 +5,6 @@ misplaced files and corrupt files, and what a leader would add or truncate, are 
 or for ``--release``. A stored result, or a test generated from it, does not run the build again.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 

@@ -6,8 +6,6 @@ If a multi creates ``/a`` with ``create``, ``/b`` with ``create2``, and then ``/
 A validation reports the loss while the server runs the older release and keeps an earlier snapshot with all later logs.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING
 

@@ -18,8 +18,6 @@ These directories start only on some releases:
 - There are logs, but no snapshot: up to 3.5.2.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from dataclasses import replace
 from itertools import pairwise

@@ -3,8 +3,6 @@
 ZooKeeper applies every record from the first one above the snapshot's zxid, in the order of the log.
 """
 
-from __future__ import annotations
-
 from itertools import dropwhile
 from typing import TYPE_CHECKING
 

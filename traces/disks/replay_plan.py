@@ -6,8 +6,6 @@ one disk that a transaction directly follows another. Links determine where each
 history can then be read from any server's log.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Rebuilds one server's data tree from its snapshot and a replay plan, and verifies ZooKeeper's digests on the way."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 

@@ -13,8 +13,6 @@ older one takes its place, and the others' records fill a gap in the log. Such a
 This check reads the files itself rather than events, which do not carry znodes.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain

@@ -5,8 +5,6 @@ the two continue on one tree if their trees are equal, and their remaining recor
 keeps its own digest checks, so its result is that of a replay of its own.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import zip_longest
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Lists the znodes in which rebuilt data trees differ."""
 
-from __future__ import annotations
-
 import heapq
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple

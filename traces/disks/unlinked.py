@@ -3,8 +3,6 @@
 Their Stats can show two histories, but never that there is only one.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

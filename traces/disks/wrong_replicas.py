@@ -4,8 +4,6 @@ More znodes do not make a tree right, since it may keep a discarded create or ha
 since a leader passes its tree on by SNAP. So each difference needs evidence of the right state.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ A killed or frozen server logs nothing, so its own log shows it serving until it
 leader loses it, or when the ensemble loses its leader.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_right
 from typing import TYPE_CHECKING, NamedTuple

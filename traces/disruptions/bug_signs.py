@@ -3,8 +3,6 @@
 A sign shows only that the error fits a bug which the server's release may have, and not that this bug was the cause.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Combines the servers' absences and the intervals without a leader into disruptions, each with its causes."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from dataclasses import replace

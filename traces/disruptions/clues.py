@@ -1,7 +1,5 @@
 """The evidence that bears on one absence, and the clues to its causes."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Derives clues from the errors that an absent server logged."""
 
-from __future__ import annotations
-
 import math
 import re
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """A server's history and journal as queries on the reference clock."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from itertools import accumulate

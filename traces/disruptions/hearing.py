@@ -5,8 +5,6 @@ to all voters at each notification timeout, and a server in a role answers each 
 that the receiver did not log, while both servers ran, shows a failed link.
 """
 
-from __future__ import annotations
-
 import math
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple

@@ -4,8 +4,6 @@ No step here moves stored data, because an error message cannot show that anothe
 Advice that changes a server needs a case in ``tests/real/test_remedies.py``.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

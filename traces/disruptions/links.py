@@ -1,7 +1,5 @@
 """Tells the faults of the network apart, given the links on which a server missed notifications."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

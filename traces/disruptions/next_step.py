@@ -1,7 +1,5 @@
 """Finds the remedy for the most important cause of a disruption. `diagnosis.advice` chooses the action."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

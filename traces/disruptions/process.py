@@ -4,8 +4,6 @@ The kernel closes the connections of a process that ends, and refuses new ones. 
 host that went down, time out instead. A server that is only cut off notices its own timeout, and logs it.
 """
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ Different faults can leave the same evidence. A server that restarts behind a fi
 missing ``myid`` like damaged data. If all servers were paused, only one may be named.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disruptions.clues import Weight

@@ -1,7 +1,5 @@
 """Detects a snapshot transfer that takes longer than ``initLimit``. No log message says so."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A message is received after it is sent, so each one bounds the offset from one s
 offset that contradicts the fewest messages, preferring zero and then the difference between two time zones.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

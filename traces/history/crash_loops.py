@@ -8,8 +8,6 @@ An ordinary rolling restart does not. A run has lasted long enough after twice t
 within `MIN_RECOVERY_SECONDS` and `MAX_RUN_SECONDS`.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise, takewhile
 from typing import TYPE_CHECKING
 

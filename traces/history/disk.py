@@ -8,8 +8,6 @@ ZooKeeper skips an empty snapshot silently. Once that file is gone, the server s
 older data directory, unless its log shows that it was killed while it overwrote the file.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import Struct

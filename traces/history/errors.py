@@ -1,7 +1,5 @@
 """Identifies and counts the errors in a server's log."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The account of the evidence that a recording lacks."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.results.details.doubts import (

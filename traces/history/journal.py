@@ -1,7 +1,5 @@
 """Records when a server logged each error and each contact with a peer, in bounded memory."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Recognizes in a server's log that it failed to load its data directory."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

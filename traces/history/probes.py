@@ -4,8 +4,6 @@ A probe shows the final state unless the logs have later evidence. An undated pr
 but only a probe that is known to be later outweighs a log that ends in a failure.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The history of one server, and the queries on it. Times are seconds on the server's own clock."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from itertools import takewhile
 from typing import TYPE_CHECKING

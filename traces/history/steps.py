@@ -1,7 +1,5 @@
 """The order in which a server's main thread logs the steps of its elections and roles."""
 
-from __future__ import annotations
-
 from zabcheck.traces.event import (
     Activated,
     Base,

@@ -1,7 +1,5 @@
 """Keeps the history of every server up to date while the events of a recording arrive."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 

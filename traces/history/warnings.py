@@ -1,7 +1,5 @@
 """Counts one server's warnings in bounded memory."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict, deque
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ all begin at a start after the last change, since all servers may have restarted
 rolling restart, only limit the time that a pass covers.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Derives the `Incident` of a recording from the last periods of each server's history."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

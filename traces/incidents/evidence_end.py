@@ -1,7 +1,5 @@
 """Dates the final state of an ensemble. No evidence shows what its servers did afterwards."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

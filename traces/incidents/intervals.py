@@ -4,8 +4,6 @@ An interval needs positive evidence: the leader stopped, the servers that may st
 epoch began. A server whose log shows nothing may be serving.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple

@@ -4,8 +4,6 @@ A killed leader's log ends in the same way as a running leader's. A leader is th
 supports it according to the learners' own logs, or to its own where theirs are missing.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -9,8 +9,6 @@ the loss by themselves, or the minority must have a record that the next epoch o
 The loss shows only if a snapshot has a transaction. Without the server logs, the new epoch must have one too.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import TYPE_CHECKING
 

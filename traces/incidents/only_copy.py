@@ -4,8 +4,6 @@ A transaction of epoch e proves that a quorum accepted e, so every later leader 
 lower one was elected by servers that lost their data. The logs need not show that loss, or the commits.
 """
 
-from __future__ import annotations
-
 import re
 from math import inf
 from typing import TYPE_CHECKING

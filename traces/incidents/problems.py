@@ -1,7 +1,5 @@
 """Lists the problems of an incident that bear on the status, other than an outage."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

@@ -10,8 +10,6 @@ inconclusive until the observer has become a follower, or a data directory or pr
 committed.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@
 - A start with all transactions is healthy despite a damaged file, usually with a warning.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

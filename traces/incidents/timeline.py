@@ -1,7 +1,5 @@
 """Merges the servers' periods and warnings into an `IncidentTimeline`, on one clock."""
 
-from __future__ import annotations
-
 import heapq
 import math
 from bisect import bisect_left

@@ -1,7 +1,5 @@
 """Computes how many further failures a serving ensemble tolerates."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads the marker in a packed or unpacked archive of ``zabcheck collect``: its format version and what it lacks."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import TYPE_CHECKING

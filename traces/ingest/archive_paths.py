@@ -5,8 +5,6 @@ another folder. These paths only serve to recognize folders by name. Results and
 the user finds the files.
 """
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass
 from pathlib import PurePosixPath

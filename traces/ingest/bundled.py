@@ -1,7 +1,5 @@
 """The example recordings that ship with zabcheck, each a zip archive of one directory with the example's name."""
 
-from __future__ import annotations
-
 import os
 from importlib import resources
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads the configuration files of a recording, and selects the ensemble that they describe."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import chain, combinations, repeat
 from pathlib import Path

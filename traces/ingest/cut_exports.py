@@ -5,8 +5,6 @@ start may have a client's writes without the disks that keep them, or lack the s
 pass nor a failure.
 """
 
-from __future__ import annotations
-
 from itertools import chain
 from typing import TYPE_CHECKING
 

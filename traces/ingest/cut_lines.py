@@ -4,8 +4,6 @@ A cut last line is normal in the copy of a growing file, and gets a note. Any ot
 fault, so the log is unusable. A line of a JSON log that exceeds `MAX_LINE_BYTES` counts as invalid.
 """
 
-from __future__ import annotations
-
 import io
 import re
 from contextlib import suppress

@@ -8,8 +8,6 @@ The status is at best inconclusive if a skipped disk has other transactions or s
 if a skipped client history has other operations.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import TYPE_CHECKING

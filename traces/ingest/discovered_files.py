@@ -1,7 +1,5 @@
 """The input files of a recording, grouped by type and by server."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import cached_property

@@ -10,8 +10,6 @@ The recording is validated with each combination of layouts, up to `MAX_READINGS
 loss, divergence or violation, unless it shows without the guessed disks.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import islice, product
 from math import prod

@@ -8,8 +8,6 @@ Folders are compared by their `archive_paths`.
 A linked folder within the recording is read under its real name, so the link's name identifies no disk.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from enum import Enum, auto
 from itertools import chain

@@ -1,7 +1,5 @@
 """The division of a server's data files into its disk and copies, and the alternatives if that is a guess."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher
 from itertools import chain, product

@@ -1,7 +1,5 @@
 """Detects servers that share an id, from their ``myid`` files or their logs."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from itertools import chain, combinations, islice
 from math import inf

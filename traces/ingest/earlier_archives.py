@@ -3,8 +3,6 @@
 The earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Expands input paths to files. Accepts files, folders, archives, named pipes, and ``-`` for standard input."""
 
-from __future__ import annotations
-
 import atexit
 import gzip
 import re

@@ -1,7 +1,5 @@
 """Builds the `ServerInventory` of a recording."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import cache

@@ -1,7 +1,5 @@
 """Parses the rotated files of one server log as a single event stream."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError

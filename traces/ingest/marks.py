@@ -4,8 +4,6 @@ The marks are looser than the readers' tests, so that they survive a cut, an unk
 UTF-16 within another file.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from enum import Enum

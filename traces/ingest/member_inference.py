@@ -1,7 +1,5 @@
 """Determines a recording's voters and observers from the best evidence that it has."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Opens a recording: finds its files, and determines the ensemble's members, its release and each server's disk."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Determines which server owns a file, from the ``myid`` files and logs around it and from folder names."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ Tracks are ordered to minimize the state that rules must keep: client histories 
 timestamp, then captures, then disk records merged by zxid. Verdicts do not depend on this order.
 """
 
-from __future__ import annotations
-
 import heapq
 from dataclasses import dataclass, field, replace
 from itertools import chain

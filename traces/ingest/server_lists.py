@@ -10,8 +10,6 @@ with a note. Without that log, server 1 may be forming another quorum, so the st
 advised. If all files agree, their list is usually assumed to be in use.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple

@@ -1,7 +1,5 @@
 """Reads the settings of a recording's zoo.cfg files, and finds those of each server."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from dataclasses import dataclass, field

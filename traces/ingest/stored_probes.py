@@ -1,7 +1,5 @@
 """Converts probes to and from the form in which the header of an event file stores them."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ that has no evidence and is small enough for `read_members` (96 MiB and 10,000 f
 If it may hold a server's disk, no copy takes the disk's place.
 """
 
-from __future__ import annotations
-
 import re
 from enum import Enum, auto
 from pathlib import PurePosixPath

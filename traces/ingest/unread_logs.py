@@ -4,8 +4,6 @@ Such a file is cut short, binary, or compressed other than by gzip. The newest p
 part may show a loss. Hidden files do not count, nor do GC and audit logs.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections import deque

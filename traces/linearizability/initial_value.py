@@ -1,7 +1,5 @@
 """Checks a history whose initial value is unknown. All registers start with the same value, as with ``--initial``."""
 
-from __future__ import annotations
-
 import math
 import shlex
 from typing import TYPE_CHECKING

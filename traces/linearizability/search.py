@@ -14,8 +14,6 @@ These reductions preserve the furthest frontier that can be reached:
 - A read calls for a write with unknown outcome only once the search has reached it. Until then, it blocks no state.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections import Counter, defaultdict

@@ -9,8 +9,6 @@ or a rejection, such as BadVersion. After any other error, its outcome is unknow
 znode from a later one with the same path and data.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Converts between the model's `Configuration` values and the fields of events."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The servers and release of a recorded ensemble, expressed as a scope of the ZooKeeper model."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING

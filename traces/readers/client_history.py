@@ -5,8 +5,6 @@ A line is an operation with its start, end and result, a connection state change
 See `json_entries` for the other forms of the file.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from typing import TYPE_CHECKING, Any

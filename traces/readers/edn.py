@@ -3,8 +3,6 @@
 Tags are ignored.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 

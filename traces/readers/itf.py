@@ -6,8 +6,6 @@ that led to it. Big integers, tuples, sets and maps are objects with a ``#`` key
 Against a model, Quint's ``Some(x)`` is read as ``x``.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 import msgspec

@@ -4,8 +4,6 @@ An entry invokes or completes an operation of a process. ``ok`` means that the o
 did not, and ``info`` or no completion that its outcome is unknown. The order of the entries is the order in time.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

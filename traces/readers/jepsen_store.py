@@ -4,8 +4,6 @@ Parsing every form would multiply the time. A file therefore counts as a copy if
 and no more results than the file that is read.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Converts the disks of a stopped ensemble to the files and the scope of the model ``restart``."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper.catalog.versions import FIXED

@@ -16,8 +16,6 @@ Once a quorum has joined a later epoch that omits only a part of the history, dr
 the operator's choice.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch

@@ -1,7 +1,5 @@
 """The what-if options, which change the disks with which the servers start."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ An epoch that wrote nothing may have left a sign in an epoch file, a file name, 
 can look like such a sign. If a restore has erased every sign, the plan keeps the transactions that the epoch discarded.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch, select_last_epoch

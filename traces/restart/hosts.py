@@ -1,7 +1,5 @@
 """Finds the host of each server in the ``server.N`` lines, and whether those hosts are pods."""
 
-from __future__ import annotations
-
 import re
 from ipaddress import ip_address
 from typing import TYPE_CHECKING

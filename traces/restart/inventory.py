@@ -1,7 +1,5 @@
 """Lists the facts about each supplied folder, from which the operator chooses the one to keep."""
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter, defaultdict
 from dataclasses import dataclass, replace

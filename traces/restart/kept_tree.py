@@ -4,8 +4,6 @@ The search shows who can lead, and whether that leader has the folder's zxids. Z
 trees are then compared too.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import product
 from typing import TYPE_CHECKING

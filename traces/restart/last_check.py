@@ -3,8 +3,6 @@
 It knows only the steps, and the folder whose data they must give to every server.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disks.own_tree import are_trees_different

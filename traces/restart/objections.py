@@ -3,8 +3,6 @@
 Server logs and probes can prevent a plan without a choice, but never allow one.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch

@@ -12,8 +12,6 @@ The records of all logs, sorted by zxid, are the *chain*. The files are one hist
 Add no exception. A harmless failover and a lost disk can leave the same files, so neither may pass.
 """
 
-from __future__ import annotations
-
 from itertools import chain as concatenate
 from itertools import pairwise
 from typing import TYPE_CHECKING

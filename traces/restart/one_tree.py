@@ -1,7 +1,5 @@
 """Verifies that every supplied snapshot leads to the same tree. This is the last condition of `one_history`."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@
 those paths shows the same. With any other copy, only a checksum on the server can tell which files it reads.
 """
 
-from __future__ import annotations
-
 import posixpath
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING

@@ -6,8 +6,6 @@ suffices, and else by replacing as few disks as possible. Otherwise it has no st
 The planner only proposes steps. No plan leaves this module unless `last_check` accepts it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from itertools import product

@@ -6,8 +6,6 @@ of those ends a range, a range behaves like its last transaction, and millions o
 The HTML report of a restart therefore also draws each range as one transaction.
 """
 
-from __future__ import annotations
-
 from itertools import groupby, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 

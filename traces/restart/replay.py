@@ -1,7 +1,5 @@
 """Carries out the steps of a plan on the files of a recording, in memory, and reads the resulting disks."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from functools import cache

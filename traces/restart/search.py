@@ -9,8 +9,6 @@ marked ``in some runs``. Servers that are predicted to diverge may differ only i
 because a real server exits if it cannot truncate its transaction log.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from itertools import combinations, groupby

@@ -5,8 +5,6 @@ The user's zoo.cfg says which list is right, but changes no server: each still l
 A server that stays down, or that has been removed, may keep its own list.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING

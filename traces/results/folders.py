@@ -1,7 +1,5 @@
 """The facts about the folders of a stopped ensemble, from which the operator chooses one to keep."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from pathlib import PurePosixPath

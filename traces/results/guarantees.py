@@ -1,7 +1,5 @@
 """The verdicts on the two guarantees at each leader change of a recording."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """A history of operations on registers, and the result of checking it against a consistency model."""
 
-from __future__ import annotations
-
 import math
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple

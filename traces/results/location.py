@@ -1,7 +1,5 @@
 """The typed form of `Base.at`, which stored events keep as text."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """The steps that bring a stopped ensemble back into service, as plain data."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import combinations

@@ -1,7 +1,5 @@
 """The result of checking a release against a zoo.cfg, and the terms of the catalog that its report needs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 

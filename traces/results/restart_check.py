@@ -1,7 +1,5 @@
 """The result of the model ``restart``. It is separate because `validate` does not import the checker."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@
 restarts, the new epoch lacks the restored data and every write since the restore.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Activated, Alarm, ElectionBegan, Started, SyncReceived

@@ -6,8 +6,6 @@ data trees agree. They are lost if the later history or tree contradicts the arc
 before its oldest remaining snapshot.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import TYPE_CHECKING
 

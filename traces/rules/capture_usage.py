@@ -3,8 +3,6 @@
 A capture with only TLS connections gets a note, and does not change the status.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ server applied it. A commit implies those before it in its epoch, so the last on
 Replies, COMMITs and established initial histories state commits directly. Other commits follow from `Observations`.
 """
 
-from __future__ import annotations
-
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -4,8 +4,6 @@ A learner logs the last zxid of its DIFF or SNAP, and UPTODATE, which only an es
 with them, but its votes for itself show its current epoch before and after.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import TYPE_CHECKING
 

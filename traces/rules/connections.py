@@ -1,7 +1,5 @@
 """Leader-learner connections in a packet capture, and the groups of packet types sent on them."""
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

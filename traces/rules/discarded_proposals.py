@@ -5,8 +5,6 @@ data directory each show a current epoch together with a transaction that the se
 of an epoch that it leads, and the end of a DIFF or SNAP after which it serves.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -17,8 +17,6 @@ A loss goes unnoticed if the evidence of the commit is gone:
   epoch remains.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import TYPE_CHECKING
 

@@ -5,8 +5,6 @@ another server list. The numbers then repeat. A *numbering* is a run of epochs w
 ensemble has one. Only clocks can order the epochs of two numberings, but they never start one by themselves.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ show it. The epoch omits every transaction between the two. Whether it has the o
 epochs before it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from operator import attrgetter

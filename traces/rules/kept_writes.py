@@ -17,8 +17,6 @@ the status is diverged, but ``UncommittedDiscarded`` stays undecided. No bug is 
 lost, and only ``trunc-after-snap`` if such a loss is suspected.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 

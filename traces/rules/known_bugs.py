@@ -7,8 +7,6 @@ An unknown release may have any bug. A vendor's build counts as its base release
 vendor has fixed.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

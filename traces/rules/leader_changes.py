@@ -8,8 +8,6 @@ Votes bound the commits (see `witnesses`); an omitted proposal then needs logs o
 replacement is invisible once the server has opened another transaction log.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cached_property
 from itertools import chain, pairwise

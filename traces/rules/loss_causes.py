@@ -1,7 +1,5 @@
 """Attributes a lost commit to the known bug, or to the TRUNC, that best explains it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ The validator then checks the recording against that `ConfigHistory`. If a confi
 alone, elections and activations stay unchecked, and other findings that depend on the members become inconclusive.
 """
 
-from __future__ import annotations
-
 from functools import cached_property
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ it has not committed from a learner that rejoins, and sends them again. That cop
 text log, which does not show whether it counted the learner's ACK and committed the transaction.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from enum import IntEnum, auto
 from functools import cached_property

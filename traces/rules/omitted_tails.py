@@ -4,8 +4,6 @@ Such a *tail* is normally uncommitted, and the server drops it when it joins. Bu
 since started from an empty disk, that voter may have acknowledged it. The tail is then the last copy of a commit.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch

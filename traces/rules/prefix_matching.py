@@ -3,8 +3,6 @@
 Such a graph can have quadratically many edges, so they are never listed. Each shared list has a cursor instead.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from typing import TYPE_CHECKING, NamedTuple
 

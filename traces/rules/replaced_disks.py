@@ -1,7 +1,5 @@
 """Decides which restarts had another disk, or one with deleted or damaged files. Query it after the last event."""
 
-from __future__ import annotations
-
 from functools import cached_property
 from math import inf
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads the servers' histories without checking any rule."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.ingest.inventory import build_inventory

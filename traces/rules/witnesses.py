@@ -26,8 +26,6 @@ this argument. So is a log file that is replaced under a running server, which t
 other evidence can reveal them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field

@@ -10,8 +10,6 @@ To benefit, a model keeps its pending requests in a dict that starts empty, and 
 not share or move a mutable object between fields.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import partial
 from inspect import currentframe

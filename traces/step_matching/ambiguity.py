@@ -5,8 +5,6 @@ The log is validated with the documented or likelier meaning first. If another m
 the same verdict, the result is inconclusive.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.step_matching.binding import ARGUMENT_HINT

@@ -6,8 +6,6 @@ inferred step, so a rejected trace is validated again with other values, which a
 option that only changes the effect of a step, or a property, excuses nothing.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any

@@ -4,8 +4,6 @@ In a mask, such a field has a range of bits. An operation on one key has one of 
 Keys may share a bit, which only makes more steps dependent.
 """
 
-from __future__ import annotations
-
 from functools import reduce
 from itertools import accumulate
 from operator import or_

@@ -8,8 +8,6 @@ annotation ``int`` also converts a string such as ``"1"``. For an enum inside an
 the log must have the member's value, not its name.
 """
 
-from __future__ import annotations
-
 import math
 from annotationlib import Format, get_annotations
 from collections.abc import Mapping

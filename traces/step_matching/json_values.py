@@ -4,8 +4,6 @@ JSON has fewer types than a model, so the model's value determines how the logge
 or a set, and an object a record or a dict. A record may omit fields; a tuple, set or dict must be complete.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import json
 from base64 import b64encode

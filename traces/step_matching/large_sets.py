@@ -5,8 +5,6 @@ memory. Tries are interned (hash consing), and therefore compare by identity. A 
 only by the next write of a member; until then, the same set has two forms, which costs only a repeated state.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import TYPE_CHECKING, Any
 

@@ -5,8 +5,6 @@ search for such a run is exhausted, further searches with fewer properties tell 
 does not allow. State constraints only bound an exhaustive search, so they do not apply.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import math
 import time

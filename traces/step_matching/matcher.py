@@ -1,7 +1,5 @@
 """Compares one entry of a trace with the steps that a model enables in one state."""
 
-from __future__ import annotations
-
 from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 

@@ -1,7 +1,5 @@
 """Adds the line of the log, and the run that matched so far, to an exception in the model."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING

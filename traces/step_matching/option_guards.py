@@ -1,7 +1,5 @@
 """Finds values of options with which the guards of a refused step hold in the same state."""
 
-from __future__ import annotations
-
 from collections.abc import Sized
 from contextlib import suppress
 from dataclasses import replace

@@ -10,8 +10,6 @@ of each actor. A skipped number then stands for one unlogged step. An event of t
 number of unlogged steps.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 import re

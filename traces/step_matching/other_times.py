@@ -5,8 +5,6 @@ guess, and so such a key never orders the lines for a verdict: it only shows whe
 values cannot be read, that remains unknown.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from dataclasses import replace

@@ -16,8 +16,6 @@ The reduction is sound, meaning that it finds a matching run if one exists, unde
 - Acceptance depends only on reaching the final cut. Hence the search ignores properties.
 """
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple

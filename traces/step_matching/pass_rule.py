@@ -1,7 +1,5 @@
 """Decides whether the result of matching a trace is a verdict. Any doubt that is found makes it inconclusive."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.assertion_log import explain_discarded

@@ -4,8 +4,6 @@ A *node* is a cut and a model state, and its *level* is the number of entries th
 the limits and the result of a search, and a subclass chooses the order in which nodes are visited.
 """
 
-from __future__ import annotations
-
 import heapq
 import math
 from abc import ABC, abstractmethod

@@ -4,8 +4,6 @@ The absence of an action is ambiguous: the service may not log it, or may fail t
 only with the declared actions, and is rejected only if it also fails with the absent ones.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.step_matching.log_outcome import decide_verdict

@@ -13,8 +13,6 @@ The key may also be one of `AMBIGUOUS_CLOCK_KEYS`. If its values do not look lik
 they do not advance, the trace is validated with and without them, and is inconclusive if the verdicts differ.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -7,8 +7,6 @@ The key of a table also covers the model's loaded code and constants, the bounds
 of a search adds the limits on depth and states. A search is deleted when it finishes or reaches a limit.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import shutil

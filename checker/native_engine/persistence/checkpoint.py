@@ -4,8 +4,6 @@ Format 6 consists of the line ``zabcheck checkpoint 6``, the SHA-256 digest of t
 pickled tables and counters, the frontier and the visited set. Format 5 lacks the header.
 """
 
-from __future__ import annotations
-
 import glob
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Prepares the locations of checkpoints before a search starts."""
 
-from __future__ import annotations
-
 import errno
 import os
 from typing import TYPE_CHECKING

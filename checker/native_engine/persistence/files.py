@@ -1,7 +1,5 @@
 """Restricted unpickling of a model's values."""
 
-from __future__ import annotations
-
 import dataclasses
 import pickle
 import sys

@@ -1,7 +1,5 @@
 """Reads the query and the bounds in the header of a checkpoint. Loading the file validates the header later."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -3,8 +3,6 @@
 The core checks the indexes that it is given. This module covers the records and the sizes that the core does not see.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import TableMismatchError

@@ -4,8 +4,6 @@ Source files are not enough: a program can add transitions to a shipped model, p
 put its own classes in the scope.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import hashlib
 import re

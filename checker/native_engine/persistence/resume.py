@@ -16,8 +16,6 @@ initial states are evaluated, while a checkpoint loads, or after states were dro
 then has the note ``CHECKPOINT_NOT_WRITTEN``, or ``CHECKPOINT_NOT_LOADED`` if it was loading the file to be written.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import hashlib
 import re

@@ -1,7 +1,5 @@
 """Cached transition tables of shipped models."""
 
-from __future__ import annotations
-
 import io
 import pickle
 from contextlib import suppress

@@ -9,8 +9,6 @@ smaller regions, which are verified in turn. Unchanged code therefore needs one 
 function names nor the order of reads matter.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from functools import cache
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Allowed terminal states. A state without successors is a deadlock unless a bound blocks all remaining work."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because

@@ -4,8 +4,6 @@ These properties read the history variables in `ghosts`, so ``--ghosts 0`` skips
 when a quorum has acknowledged its NEWLEADER. Its *initial history* is the leader's log at that moment.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from zabcheck.checker import because

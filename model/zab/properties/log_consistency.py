@@ -1,7 +1,5 @@
 """Invariants on the log and epochs of one server, and on the logs of servers in the same epoch."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because

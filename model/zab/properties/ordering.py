@@ -5,8 +5,6 @@ A server's *delivered* sequence contains only transactions delivered since its l
 compare two servers then also compare all deliveries of the run, unless ``--ghosts 0`` disables that record.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because

@@ -5,8 +5,6 @@ They give the same results as TLC on that specification. `ordering` has the full
 The specification's other invariants keep their names, except that ``ShouldNotBeTriggered`` becomes five assertions.
 """
 
-from __future__ import annotations
-
 from itertools import product
 from typing import TYPE_CHECKING
 

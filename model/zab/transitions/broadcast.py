@@ -1,7 +1,5 @@
 """Phase 3, broadcast: the leader proposes transactions and commits each once a quorum has logged it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require

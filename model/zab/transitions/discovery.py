@@ -1,7 +1,5 @@
 """Phase 1, discovery: a prospective leader agrees on a new epoch with a quorum and collects its histories."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require

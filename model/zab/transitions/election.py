@@ -1,7 +1,5 @@
 """Phase 0, election: an oracle names the leader, and may switch to any LOOKING server at any time."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require

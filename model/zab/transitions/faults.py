@@ -3,8 +3,6 @@
 There is no separate crash transition: a crashed server is one that restarts and takes no further step.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require

@@ -1,7 +1,5 @@
 """Phase 2, synchronization: the epoch is established once a quorum has adopted the leader's history."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require

@@ -3,8 +3,6 @@
 docs/development/changes.md has the steps to add a bug.
 """
 
-from __future__ import annotations
-
 from zabcheck.model.zookeeper.catalog.defects import Bug, Defect, Harm, HarmlessMutant
 from zabcheck.model.zookeeper.catalog.mutants import MUTANTS
 from zabcheck.model.zookeeper.catalog.protocol_bugs import PROTOCOL_BUGS

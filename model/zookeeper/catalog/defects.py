@@ -1,7 +1,5 @@
 """The row types of the bug catalog: known bugs and mutants."""
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from enum import StrEnum

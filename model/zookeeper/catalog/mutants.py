@@ -1,7 +1,5 @@
 """Mutants: defects that no release has in its code, injected to show that the properties can fail."""
 
-from __future__ import annotations
-
 from zabcheck.model.zookeeper.catalog.defects import ONE_RECONFIG, Defect, HarmlessMutant
 from zabcheck.model.zookeeper.catalog.switches import CommitOrder, VoteOrder
 

@@ -1,7 +1,5 @@
 """Known bugs in dynamic reconfiguration and rolling restarts. `defects.Bug` documents the fields."""
 
-from __future__ import annotations
-
 from zabcheck.model.zookeeper.catalog.defects import CRASH, DISCONNECT, ONE_RECONFIG, Bug, Feature, Harm
 from zabcheck.model.zookeeper.catalog.versions import TESTED_RELEASES
 

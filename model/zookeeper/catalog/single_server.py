@@ -1,7 +1,5 @@
 """The bugs that cannot occur on a server that has never had a peer."""
 
-from __future__ import annotations
-
 # A bug is listed only if its cause is in the code of a learner or a LearnerHandler, or needs the vote or the history of
 # another server. Faults of snapshots and of replay are not, although their harm may be that servers diverge. The bugs
 # of reconfig and of observers are ruled out by their `Feature`.

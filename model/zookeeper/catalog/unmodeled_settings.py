@@ -1,7 +1,5 @@
 """The settings of ZooKeeper that the model does not cover, with the guarantee that each can break."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.properties import GUARANTEE_LABELS

@@ -1,7 +1,5 @@
 """Creates presets of the model `zookeeper` in which every bug and mutant is still caught."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 

@@ -6,8 +6,6 @@ Each vote-by-vote run then has a counterpart with the same logs, epochs and comm
 Liveness does not.
 """
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 

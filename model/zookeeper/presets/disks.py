@@ -7,8 +7,6 @@ The directories may be unreachable, so the preset accepts no real release, and `
 only.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 

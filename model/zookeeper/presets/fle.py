@@ -1,7 +1,5 @@
 """The preset ``fle``: FastLeaderElection alone, from equal and from divergent logs and epochs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

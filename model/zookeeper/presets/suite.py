@@ -10,8 +10,6 @@ Some scopes check only safety, such as those with four servers, with the abstrac
 with a membership change must also reach ``Reconfigured``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 

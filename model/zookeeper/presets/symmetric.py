@@ -5,8 +5,6 @@ votes. Its safety properties therefore carry over. Without that guard, no step d
 the engine confirms for every table entry.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 from functools import cached_property, total_ordering
 from typing import TYPE_CHECKING, Any, cast

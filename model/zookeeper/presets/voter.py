@@ -15,8 +15,6 @@ Two reductions keep the search small:
 - A server forgets the recorded votes that cannot count toward its current vote (`_forget_votes`).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from itertools import product
 from typing import TYPE_CHECKING

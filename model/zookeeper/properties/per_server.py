@@ -1,7 +1,5 @@
 """Consistency of one server's disk, memory and vote."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import because

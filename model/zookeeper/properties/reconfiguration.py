@@ -1,7 +1,5 @@
 """Properties specific to membership changes. All other properties also apply during reconfiguration."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import TYPE_CHECKING
 

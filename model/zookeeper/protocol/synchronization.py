@@ -3,8 +3,6 @@
 ``peer_zxid`` is the learner's last zxid, and ``window`` is the leader's in-memory ``committedLog``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ In a correct run, each epoch starts with the part of the latest initial history 
 epoch of its leader. Only the exceptions are recorded, so a correct run gets no further states.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Events that handlers report to their outbox, for trace recording and for the model's history variables."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ Names follow ``Leader.java`` and ``FastLeaderElection.java``. A packet holds onl
 receiver. Fields declared `optional` exist only in ensembles that can be reconfigured.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, cast

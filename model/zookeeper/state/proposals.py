@@ -1,7 +1,5 @@
 """A leader's uncommitted proposals and their acknowledgements (``Leader.outstandingProposals``)."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -9,8 +9,6 @@ Startup replays only the log records after the snapshot, so a discarded transact
 unless the snapshot has it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

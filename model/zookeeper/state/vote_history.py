@@ -8,8 +8,6 @@ histories do not constrain the outcome. The interface is therefore stated over a
 no other. Both call `is_eligible`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

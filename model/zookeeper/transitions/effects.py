@@ -3,8 +3,6 @@
 Descriptions are built from this comparison, so they stay true for every release, mutant and grain.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import TYPE_CHECKING
 

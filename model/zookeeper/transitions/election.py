@@ -1,7 +1,5 @@
 """Transitions of the vote-by-vote election (``--election fine``): notification delivery and timeouts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import require

@@ -1,7 +1,5 @@
 """Descriptions of election steps, including why a vote is kept or adopted."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -3,8 +3,6 @@
 Each function takes the `Effect` of a step that has just run, so that the description states the outcome.
 """
 
-from __future__ import annotations
-
 from itertools import takewhile
 from typing import TYPE_CHECKING
 

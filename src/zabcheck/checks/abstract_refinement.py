@@ -1,7 +1,5 @@
 """Checks that a query's model refines abstract Zab, for ``zabcheck refine`` and the standard suite."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING

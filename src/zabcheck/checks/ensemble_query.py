@@ -1,7 +1,5 @@
 """``--quorum FILE``: builds a query with the voters, observers and quorums of a ``zoo.cfg``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """``check --release R --quorum FILE``: the known bugs of a release that apply to one ensemble."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace
 from pathlib import Path

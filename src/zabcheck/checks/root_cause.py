@@ -5,8 +5,6 @@ the first step that the *baseline*, the same model without its bugs, disables or
 models can differ in harmless ways, so in them a disabled step takes precedence, and the last step is the default.
 """
 
-from __future__ import annotations
-
 import dataclasses
 from typing import TYPE_CHECKING
 

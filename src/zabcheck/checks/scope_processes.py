@@ -7,8 +7,6 @@ A process only saves time. If it ends in an error or at a limit other than the s
 main process, which has all the memory and reports errors as usual.
 """
 
-from __future__ import annotations
-
 import io
 import signal
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The search of one model: prepares its query, runs it, and explains the result."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import fields, replace
 from functools import partial

@@ -3,8 +3,6 @@
 A schedule names its faults and elections. The model supplies the steps between them, in which releases differ.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any

@@ -6,8 +6,6 @@ followers that still have it miss the next election. With an even number of vote
 servers, and both must lose the write, so ``trunc-of-committed`` needs two servers to reconnect.
 """
 
-from __future__ import annotations
-
 import time
 from dataclasses import fields, replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The base class of the explorer's JSON API."""
 
-from __future__ import annotations
-
 import threading
 from typing import TYPE_CHECKING, Any
 

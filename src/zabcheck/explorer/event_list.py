@@ -1,7 +1,5 @@
 """The list of a recording's events in the explorer: the text of each row, its marks, and the filter."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import Counter
 from functools import cached_property

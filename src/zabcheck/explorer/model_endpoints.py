@@ -4,8 +4,6 @@ The server keeps no position. Each request identifies a state by ``root``, the i
 the names of the steps from there.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 

@@ -4,8 +4,6 @@ They are derived from the validation of the whole recording. A prefix is not val
 its end for the end of the logs and disks, and could find faults or passes that the remaining events refute.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.reports.text.guarantees import describe_unchecked, name_verdict

@@ -1,7 +1,5 @@
 """The explorer's JSON API for a recording: its events, its findings, and the verdicts up to a given event."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

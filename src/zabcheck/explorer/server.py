@@ -5,8 +5,6 @@ relative URLs and send no Referer. Against other sites in the same browser, the 
 (DNS rebinding), foreign origins, and content types other than JSON, which an HTML form could send.
 """
 
-from __future__ import annotations
-
 import json
 import secrets
 import select

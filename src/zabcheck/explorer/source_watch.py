@@ -1,7 +1,5 @@
 """Detects that a model differs from the modules and data files that it was loaded from."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import contextmanager
 from functools import cache

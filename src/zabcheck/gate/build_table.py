@@ -1,7 +1,5 @@
 """The ``[[bugs]]`` table of a gate file, which tests ZooKeeper builds for known bugs."""
 
-from __future__ import annotations
-
 from contextlib import chdir
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -1,7 +1,5 @@
 """The entry point of ``zabcheck gate``."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Parses the gate file ``zabcheck.toml``, keeping line numbers for error messages."""
 
-from __future__ import annotations
-
 import glob
 import re
 import tomllib

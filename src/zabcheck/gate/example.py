@@ -1,7 +1,5 @@
 """The gate file that ``zabcheck gate --init`` writes."""
 
-from __future__ import annotations
-
 import json
 import re
 from contextlib import suppress

@@ -7,8 +7,6 @@ The server reads a `Request` from each line of its input, and prints the check's
 because the gate was killed, it kills the running check.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

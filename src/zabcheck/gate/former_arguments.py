@@ -1,7 +1,5 @@
 """Translates the former names in the command of a gate check, because gate files are stored data."""
 
-from __future__ import annotations
-
 from itertools import chain, pairwise
 from typing import TYPE_CHECKING, Any
 

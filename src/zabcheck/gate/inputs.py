@@ -1,7 +1,5 @@
 """Records the files on which a check depends, by observing the check's process."""
 
-from __future__ import annotations
-
 import os
 import stat
 import sys

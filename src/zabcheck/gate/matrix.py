@@ -1,7 +1,5 @@
 """Expands the tables of a gate file into checks. List values form a matrix, with one check per combination."""
 
-from __future__ import annotations
-
 import itertools
 import math
 import re

@@ -3,8 +3,6 @@
 Values are described in JSON Schema. The gate checks only their types and leaves further validation to the parsers.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.argument_types import (

@@ -1,7 +1,5 @@
 """Extend the overwrite check to the paths that a gate file names."""
 
-from __future__ import annotations
-
 import os
 import re
 from dataclasses import replace

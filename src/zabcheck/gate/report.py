@@ -3,8 +3,6 @@
 Two runs with the same results write identical reports, except for the times in JUnit XML.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """The CPU and memory budget that a gate's concurrent checks share."""
 
-from __future__ import annotations
-
 import threading
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

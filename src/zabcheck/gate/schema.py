@@ -3,8 +3,6 @@
 The schema uses draft 7, which TOML editor plugins support.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY

@@ -1,7 +1,5 @@
 """The ``zabcheck`` fixture: assertions on a model's properties, goals and schedules."""
 
-from __future__ import annotations
-
 import os
 from dataclasses import dataclass, field, fields, replace
 from pathlib import Path

@@ -4,8 +4,6 @@ Instead of running a check, a test may expect an error from the fixture, or only
 ``.model``. Of the checks that fixtures build before the test starts, at least one must run.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NoReturn
 

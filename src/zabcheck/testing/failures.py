@@ -1,7 +1,5 @@
 """Reports failed claims and checker errors as pytest failures without tracebacks."""
 
-from __future__ import annotations
-
 import functools
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads the tests that ``--write-test`` generated. They are stored data, so they may contain former names."""
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """The oldest supported kazoo. Checks and live runs of kazoo code rely on kazoo's private attributes."""
 
-from __future__ import annotations
-
 import re
 
 from kazoo import version

@@ -3,8 +3,6 @@
 In a test, ``recording.path`` is the path that matched the marker's pattern.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import shlex

@@ -1,7 +1,5 @@
 """The warning for an interpreter on which a check of kazoo code cannot merge equal states. It does not need kazoo."""
 
-from __future__ import annotations
-
 
 def describe_missing_merging(scope_module: str) -> str:
     """Return a warning if the module is that of kazoo code's scope, and this interpreter cannot merge its states."""

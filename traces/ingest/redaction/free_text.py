@@ -1,7 +1,5 @@
 """Redacts free text: known phrases are kept, and everything between them becomes a pseudonym."""
 
-from __future__ import annotations
-
 import builtins
 import re
 from functools import lru_cache

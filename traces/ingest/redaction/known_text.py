@@ -3,8 +3,6 @@
 See `phrases.Slot` for the placeholders. Use ``{n}`` only for a number that the program computes.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re

@@ -4,8 +4,6 @@ A string literal of zabcheck cannot contain user data, and an f-string shows exa
 error message needs no registration. If the source is not installed, such messages become pseudonyms.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Phrases, which are message templates with typed slots, and the search for them in free text."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from enum import Enum

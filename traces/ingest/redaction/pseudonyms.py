@@ -4,8 +4,6 @@ Equal values get equal pseudonyms, and the relations that rules compare are pres
 connection keeps its two directions.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING

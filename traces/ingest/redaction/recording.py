@@ -1,7 +1,5 @@
 """Wraps a recording, so that its events, notes and errors are redacted."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, fields
 from itertools import chain
 from typing import TYPE_CHECKING, Any

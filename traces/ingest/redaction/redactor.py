@@ -1,7 +1,5 @@
 """Redacts events, errors and command lines. An event field without a policy is replaced entirely."""
 
-from __future__ import annotations
-
 import os
 import re
 from contextlib import contextmanager

@@ -5,8 +5,6 @@ are recognized and ordered as by ``Util.getZxidFromName`` and ``Util.sortDataDir
 contents; `rules.recovery` determines what a server would recover from them.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import TYPE_CHECKING, Literal, NamedTuple
 

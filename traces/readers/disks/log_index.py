@@ -1,7 +1,5 @@
 """Indexes a server's transaction logs by zxid, and reads ranges of transactions back."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from contextlib import suppress
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ from one to the other. A block is looked up by the path of the znode before it. 
 blocks line up again after a znode that only one snapshot has.
 """
 
-from __future__ import annotations
-
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32

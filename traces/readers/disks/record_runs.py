@@ -3,8 +3,6 @@
 Runs exist only between the readers and the `Validator`. They are not part of the event schema.
 """
 
-from __future__ import annotations
-
 import heapq
 from typing import TYPE_CHECKING
 

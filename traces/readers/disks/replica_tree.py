@@ -4,8 +4,6 @@ A znode's data is replaced by its length and checksum, so memory does not depend
 maintains ZooKeeper's digest: the sum of a CRC-32 per znode (``DigestCalculator``, version 2).
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple

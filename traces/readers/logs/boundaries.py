@@ -3,8 +3,6 @@
 These lines show which servers a file has and which period each log covers, even if none of its lines is relevant.
 """
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Reads a log file in chunks of whole lines, from its first line or from its last."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Emits the events of a log in order, although some are completed only by a later line."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.event import (

@@ -1,7 +1,5 @@
 """Normalizes collected log files, which may mix several servers or list the newest line first."""
 
-from __future__ import annotations
-
 import io
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The state that the log parser keeps for one run of a server process."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal
 

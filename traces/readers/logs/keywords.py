@@ -4,8 +4,6 @@ The keywords are derived from `patterns`, so every line with a known message con
 of them in one pass. Without Hyperscan, the `scanner` parses every line.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib import import_module

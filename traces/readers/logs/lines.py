@@ -5,8 +5,6 @@ content is an error. A line without a header is counted and attached to the prec
 typically a stack trace. In a JSON log, an invalid line is skipped, and `cut_lines` reports it.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ The JVM passes on the text of ``strerror``, which follows the server's locale. T
 the reader appends an English explanation to any other.
 """
 
-from __future__ import annotations
-
 import re
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Detects the log lines that a shipper, a second appender or an overlapping file has delivered again."""
 
-from __future__ import annotations
-
 import math
 from typing import TYPE_CHECKING
 

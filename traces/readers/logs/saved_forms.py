@@ -1,7 +1,5 @@
 """Opens a log file with ordinary line ends, however it was saved."""
 
-from __future__ import annotations
-
 import io
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Any, BinaryIO

@@ -4,8 +4,6 @@ Threads would not help, because most of a scan holds the interpreter lock. A wor
 fails in any way, such as on an unreadable file, the main process repeats what is missing and reports the error.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial

@@ -4,8 +4,6 @@
 after each until its record is complete. It would drop all other lines, so skipping them changes no result.
 """
 
-from __future__ import annotations
-
 import io
 from bisect import bisect_right
 from operator import attrgetter

@@ -3,8 +3,6 @@
 That is all the output of a server whose level is WARN or ERROR, or whose class path has no logger.
 """
 
-from __future__ import annotations
-
 import re
 
 from zabcheck.traces.readers.logs.excerpts import parse_warning

@@ -1,7 +1,5 @@
 """Reads logs while they are being written, like ``tail -F``. Standard input is spooled to a file for this."""
 
-from __future__ import annotations
-
 import os
 import tempfile
 import time

@@ -4,8 +4,6 @@ Notifications carry the sender's configuration, and an election handshake carrie
 contains an election identifies its own servers. An address that maps to several servers is not used.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from ipaddress import ip_address

@@ -7,8 +7,6 @@ A connection that was opened before the capture starts with a `Missing` event, a
 first message boundary. A `Missing` event on the capture's own track means that the file could not be used in full.
 """
 
-from __future__ import annotations
-
 import struct
 from dataclasses import dataclass, field
 from itertools import islice

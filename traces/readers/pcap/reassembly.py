@@ -10,8 +10,6 @@ capture is detected when the peer acknowledges bytes that never appear, or when 
 abandoned.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

@@ -10,8 +10,6 @@ dpkt decodes any frame, but builds an object for each layer. So the usual frames
 A file that is not a capture, or has invalid block lengths, raises `UnreadableError`.
 """
 
-from __future__ import annotations
-
 import struct
 import zlib
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Decides whether enough of a capture was decoded for the capture to count as evidence."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 # `tcpdump -i any` records a frame once per interface that it crosses, up to four times in a container network.

@@ -4,8 +4,6 @@ Logs lose lines, and a ``zoo.cfg`` shows only the last server list. Each `Findin
 its check assumes, and `traces/rules/logs/missing_evidence.py` tests those assumptions against the recording.
 """
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from typing import NamedTuple
 

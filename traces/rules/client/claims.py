@@ -1,7 +1,5 @@
 """Tracks the zxid interval of each claim in a client's history, in constant amortized time per event."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING

@@ -4,8 +4,6 @@ A history need not contain every client. So a znode that is missing may have bee
 every transaction between the write and the reply.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ certainly still valid at every later zxid that the same session sees, and up to 
 zxid intervals of conflicting claims must not overlap.
 """
 
-from __future__ import annotations
-
 import heapq
 from bisect import bisect_right
 from collections import OrderedDict, defaultdict

@@ -1,7 +1,5 @@
 """Reports the errors that servers log, and the roles that were never established. Checks no property."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Alarm, Left, Looking, Refused, RoleTaken, Started, SyncReceived

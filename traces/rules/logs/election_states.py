@@ -1,7 +1,5 @@
 """The FastLeaderElection states that are consistent with a server's log, advanced by the model's own handlers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 

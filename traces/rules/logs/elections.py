@@ -13,8 +13,6 @@ When its own vote from an earlier round arrives, a server replies to itself as i
 with the old proposal.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import TYPE_CHECKING

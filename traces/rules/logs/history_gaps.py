@@ -1,7 +1,5 @@
 """Reports the servers that logged a gap in their own history, unless they were repaired before it could spread."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

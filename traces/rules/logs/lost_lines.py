@@ -9,8 +9,6 @@ Shippers drop lines without leaving a mark, and reorder lines that share a times
 Recorded events are numbered, so their absence is evidence, and none of this applies to them.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from enum import Enum, auto

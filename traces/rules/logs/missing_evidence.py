@@ -5,8 +5,6 @@ rest on the voters, but a static ``zoo.cfg`` shows only the final server list, a
 Each kind of finding declares which of these it assumes, in `FindingDetail.needs`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, assert_never
 
 from zabcheck.formats.zxids import pack_zxid

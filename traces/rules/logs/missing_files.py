@@ -1,7 +1,5 @@
 """Detects transaction log files that a server's log names but that the copy of its data directory lacks."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Checks that a server which traces each sync of its log restarts with all that it had synced."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Connected, Left, Loaded, Logged, Missing, NewleaderAcked, SyncReceived

@@ -6,8 +6,6 @@ shows as an event whose predecessor is absent, although ZooKeeper's control flow
 Only such unconditional pairs count: `lost_lines` judges the absence of a vote or a NEWLEADER.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import defaultdict
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ A leader logs the oldest and newest zxid in its committed log, but not the propo
 the model's decision for every relevant content of that log, and accepts any of the results.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from functools import partial

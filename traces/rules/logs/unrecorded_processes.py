@@ -4,8 +4,6 @@ A server can run Apache ZooKeeper for a while on the same data directory. The nu
 without a gap, so only the votes that its peers received show the other process.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from typing import TYPE_CHECKING
 

@@ -11,8 +11,6 @@ has its new role but still its old vote briefly reports the previous leader in t
 (``QuorumPeer.setCurrentVote``).
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING

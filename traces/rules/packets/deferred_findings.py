@@ -5,8 +5,6 @@ sent only once its stream has continued without a gap, or has ended. If any part
 connections may be missing too, and all such findings in that capture are inconclusive.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING

@@ -5,8 +5,6 @@ history, finish with NEWLEADER, and after UPTODATE acknowledge and commit propos
 frame number, which is correct if one machine captured all of them.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

@@ -4,8 +4,6 @@ A capture may lack connections or contain unreadable ones. A quorum check is lef
 could have responded unobserved would complete the quorum.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

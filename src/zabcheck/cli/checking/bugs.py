@@ -1,7 +1,5 @@
 """``zabcheck bugs``: list the known ZooKeeper bugs or, with ``--jars``, test a build for them."""
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from contextlib import contextmanager, suppress

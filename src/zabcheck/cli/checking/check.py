@@ -1,7 +1,5 @@
 """``zabcheck check``: explore a model exhaustively within its scope."""
 
-from __future__ import annotations
-
 import shlex
 from functools import partial
 from pathlib import Path

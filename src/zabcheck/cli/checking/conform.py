@@ -1,7 +1,5 @@
 """``zabcheck conform``: test Apache ZooKeeper against random traces of the model."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Replays the trace of a stored result, so that the explorer claims only what today's model confirms."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_steps, replay_trace

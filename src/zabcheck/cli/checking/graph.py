@@ -1,7 +1,5 @@
 """``zabcheck graph``: export the state graph of a model in a small scope."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError

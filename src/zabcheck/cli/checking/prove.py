@@ -1,7 +1,5 @@
 """``zabcheck prove``: prove abstract Zab safe for any number of servers, epochs and transactions."""
 
-from __future__ import annotations
-
 import io
 import sys
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """``zabcheck quorum``: prove quorum intersection for a zoo.cfg, or check a membership change."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING

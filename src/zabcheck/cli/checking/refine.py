@@ -1,7 +1,5 @@
 """``zabcheck refine``: check that a model refines abstract Zab, or the specification that the model declares."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any

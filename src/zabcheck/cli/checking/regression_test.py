@@ -1,7 +1,5 @@
 """The option ``--write-test`` of ``check`` and ``simulate``."""
 
-from __future__ import annotations
-
 import dataclasses
 import os
 from functools import partial

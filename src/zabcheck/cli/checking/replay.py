@@ -1,7 +1,5 @@
 """``zabcheck replay``: replay a counterexample or witness on the model and on servers."""
 
-from __future__ import annotations
-
 import shlex
 import tempfile
 from contextlib import contextmanager

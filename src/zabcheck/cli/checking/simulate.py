@@ -1,7 +1,5 @@
 """``zabcheck simulate``: search for violations with seeded random walks."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser

@@ -1,7 +1,5 @@
 """Re-run the query that produced a stored result."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 

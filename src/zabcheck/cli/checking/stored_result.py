@@ -1,7 +1,5 @@
 """Relates a stored result, which an earlier release may have written, to today's model."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any

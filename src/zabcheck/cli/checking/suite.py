@@ -1,7 +1,5 @@
 """``zabcheck check`` without a model: the standard suite, or with ``--quorum`` the known bugs of a release."""
 
-from __future__ import annotations
-
 import shlex
 from functools import partial
 from typing import TYPE_CHECKING

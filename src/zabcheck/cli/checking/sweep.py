@@ -1,7 +1,5 @@
 """Parameter sweeps: ``zabcheck check MODEL --servers 2..4 --epochs 1,2`` checks every combination of the bounds."""
 
-from __future__ import annotations
-
 import re
 from itertools import product
 from typing import TYPE_CHECKING

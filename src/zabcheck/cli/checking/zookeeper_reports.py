@@ -3,8 +3,6 @@
 Importing this module loads the ZooKeeper model, so only those two checks do.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from zabcheck.cli.checking.search_runner import OwnReport, suggest_commands

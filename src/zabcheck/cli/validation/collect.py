@@ -3,8 +3,6 @@
 The archive holds all znode values, so only the user who created it can read it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

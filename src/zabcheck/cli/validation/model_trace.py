@@ -1,7 +1,5 @@
 """The options of ``zabcheck validate --model``, which validates a trace against a model."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 

@@ -1,7 +1,5 @@
 """``zabcheck trace``: export a recording as JSON Lines events, or print it as a timeline."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Resolves the links in an archive among its members. No file outside the archive is ever opened."""
 
-from __future__ import annotations
-
 from posixpath import dirname, join, normpath
 from typing import TYPE_CHECKING
 

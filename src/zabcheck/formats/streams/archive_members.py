@@ -1,7 +1,5 @@
 """Lists a small archive that cannot be streamed, so that a caller can tell whether its members matter."""
 
-from __future__ import annotations
-
 import io
 import tarfile
 import zipfile

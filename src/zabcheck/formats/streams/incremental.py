@@ -5,8 +5,6 @@ decoded message to a list. Only received bytes are buffered: a length read from 
 allocation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 
 # Yielding n >= 0 requests n bytes. Yielding -n skips n bytes without buffering them, and receives b"".

@@ -1,7 +1,5 @@
 """Decodes the start of a file that cannot be streamed, because it is damaged or of another compression format."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 

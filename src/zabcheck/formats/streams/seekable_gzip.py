@@ -5,8 +5,6 @@ archive with many members. This reader saves the decompressor's state at checkpo
 does, and resumes from the last checkpoint before the target.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import zlib

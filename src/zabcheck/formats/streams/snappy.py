@@ -3,8 +3,6 @@
 The stream is a header followed by blocks, each a 4-byte length and a raw snappy block.
 """
 
-from __future__ import annotations
-
 import io
 from dataclasses import replace
 from struct import Struct

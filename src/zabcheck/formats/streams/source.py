@@ -4,8 +4,6 @@ Archives are streamed and never extracted, so a member name such as ``../../etc/
 sizes are limited to guard against decompression bombs.
 """
 
-from __future__ import annotations
-
 import errno
 import io
 import os

@@ -1,7 +1,5 @@
 """The assumptions under which a check of kazoo code passes."""
 
-from __future__ import annotations
-
 # A summary shows only the assumptions about sessions, crashes and threads.
 ASSUMPTIONS = (
     "a client's threads switch only where they block, sleep, synchronize or enter exclusive()",

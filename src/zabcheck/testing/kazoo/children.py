@@ -1,7 +1,5 @@
 """The result of ``get_children()``. ZooKeeper guarantees no order, so the checker chooses one when code observes it."""
 
-from __future__ import annotations
-
 import builtins
 from functools import wraps
 from itertools import permutations

@@ -4,8 +4,6 @@ Any amount of time may pass between two readings, and at least the duration of e
 Clients do not share a clock, so a timestamp from a znode cannot be compared (see `stamps`).
 """
 
-from __future__ import annotations
-
 import math
 import queue
 import sched

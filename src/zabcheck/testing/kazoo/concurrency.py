@@ -4,8 +4,6 @@
 unchanged once those and their clock are replaced.
 """
 
-from __future__ import annotations
-
 import io
 import itertools
 import queue

@@ -4,8 +4,6 @@ Only kazoo's socket is replaced. Its request queue, session state, listeners and
 connection is lost, kazoo drops all watches and calls them with an event of type NONE.
 """
 
-from __future__ import annotations
-
 import struct
 import sys
 from base64 import b64encode

@@ -5,8 +5,6 @@ these two builtins are redirected, by renaming the global that they load. Other 
 result is only formatted. Likewise, ``str(data, encoding)`` is redirected so that it keeps the marks of `stamps`.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import linecache

@@ -1,7 +1,5 @@
 """The state of the Python environment in one replay of one client."""
 
-from __future__ import annotations
-
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any

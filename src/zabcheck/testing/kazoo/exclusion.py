@@ -1,7 +1,5 @@
 """The properties of `exclusive` blocks, and the search for such blocks in the user's code."""
 
-from __future__ import annotations
-
 import dis
 import sys
 from contextlib import suppress

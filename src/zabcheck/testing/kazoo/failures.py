@@ -1,7 +1,5 @@
 """Decides which exceptions of client code are failures."""
 
-from __future__ import annotations
-
 from kazoo import exceptions
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.retry import RetryFailedError

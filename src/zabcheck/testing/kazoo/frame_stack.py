@@ -4,8 +4,6 @@ CPython has no API for the stack of a frame that is not a generator's. It is rea
 ``_PyInterpreterFrame``, whose layout is known only for the interpreters that `CAN_READ_FRAMES` accepts.
 """
 
-from __future__ import annotations
-
 import ctypes
 import dis
 import sys

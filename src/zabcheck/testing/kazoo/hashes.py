@@ -5,8 +5,6 @@ checker's process. Such a number keeps its value, so that dicts and sets work, a
 test it for equality and return it from ``__hash__``. It may not reduce it to a few outcomes, or send it to ZooKeeper.
 """
 
-from __future__ import annotations
-
 import builtins
 import sys
 from datetime import timedelta

@@ -3,8 +3,6 @@
 A hashed value is assumed to contain a string, unless the source shows that it is made of numbers.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

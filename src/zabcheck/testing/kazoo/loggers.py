@@ -1,7 +1,5 @@
 """Turns off `logging` and loguru. Loggers and handlers outlive a replay, so they keep their configuration and locks."""
 
-from __future__ import annotations
-
 import logging
 import sys
 from typing import Any

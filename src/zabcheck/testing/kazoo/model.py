@@ -9,8 +9,6 @@ which does not count toward ``--expiries``.
 not exit at all. While a listener blocks, its client sends and receives nothing.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import Counter
 from functools import cache, partial

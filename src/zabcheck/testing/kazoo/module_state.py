@@ -8,8 +8,6 @@ A module's variable is followed only if reachable code mentions its name, which 
 small. The rebinding of any variable of a reachable module is detected.
 """
 
-from __future__ import annotations
-
 import dis
 import gc
 import linecache

@@ -4,8 +4,6 @@ kazoo's own `start`, `stop`, `close` and `restart` run, with the client's own cl
 ``ConnectionHandler`` is replaced, including a subclass that the application has installed.
 """
 
-from __future__ import annotations
-
 from functools import wraps
 from typing import Any, NoReturn
 

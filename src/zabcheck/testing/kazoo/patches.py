@@ -4,8 +4,6 @@ Threads, clocks and random numbers are redirected to the checker, logging is dis
 user code call these modules as usual, and need no changes.
 """
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import atexit

@@ -4,8 +4,6 @@ Python cannot copy a running function. To resume a client, the function is repla
 message. Client states are compared by `hash_state`, not by the messages that led to them.
 """
 
-from __future__ import annotations
-
 import linecache
 import operator
 import pickle

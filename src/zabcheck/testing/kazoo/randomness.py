@@ -1,7 +1,5 @@
 """Replacements for `uuid` and `random`, whose results are explored."""
 
-from __future__ import annotations
-
 import os
 import random
 import sys

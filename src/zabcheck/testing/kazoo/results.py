@@ -1,7 +1,5 @@
 """The values that clients return. States hold them as pickles, and a state may come from an edited checkpoint."""
 
-from __future__ import annotations
-
 import io
 import pickle
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Cooperative threads on greenlets: the checker picks the next one whenever a thread blocks or synchronizes."""
 
-from __future__ import annotations
-
 import sys
 import uuid
 from collections import deque

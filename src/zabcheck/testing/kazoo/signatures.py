@@ -1,7 +1,5 @@
 """Validates the signatures of the functions that accompany a kazoo client function."""
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import Format
 

@@ -3,8 +3,6 @@
 Containers are accessed through the methods of their built-in base class, so that no user code runs.
 """
 
-from __future__ import annotations
-
 import gc
 from contextlib import suppress
 from itertools import batched, chain

@@ -1,7 +1,5 @@
 """Attributes requests and errors to lines of the user's code."""
 
-from __future__ import annotations
-
 import sys
 from functools import cache
 from typing import TYPE_CHECKING

@@ -6,8 +6,6 @@ texts are marked again, and any other difference is rejected. `json` and `dateti
 number, and the standard library's other parsers reject it.
 """
 
-from __future__ import annotations
-
 import builtins
 import codecs
 import hashlib

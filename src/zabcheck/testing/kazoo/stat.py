@@ -1,7 +1,5 @@
 """A znode's ``Stat`` as client code sees it. An operation whose result the model does not determine is refused."""
 
-from __future__ import annotations
-
 import operator
 from typing import TYPE_CHECKING, Any, NoReturn
 

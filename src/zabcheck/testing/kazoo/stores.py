@@ -1,7 +1,5 @@
 """Records what a thread stores in variables that other threads can see, so that a counterexample shows a race."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import contextmanager
 from pathlib import Path

@@ -5,8 +5,6 @@ decide is a nondeterministic choice, and its outcome becomes a new constraint. A
 except formatting: that yields a `PLACEHOLDER`, which may be logged or written to a znode (see `stamps`).
 """
 
-from __future__ import annotations
-
 import builtins
 import math
 import operator

@@ -1,7 +1,5 @@
 """Replacements for the standard locks, events, conditions and queues, which block on the cooperative scheduler."""
 
-from __future__ import annotations
-
 from collections import deque
 from typing import TYPE_CHECKING, Any
 

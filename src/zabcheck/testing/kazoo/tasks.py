@@ -1,7 +1,5 @@
 """The values that describe a suspended kazoo client to the model, and the messages that resume it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -3,8 +3,6 @@
 The search follows names through the code, so it can miss a field. That is sound: using an untracked field is refused.
 """
 
-from __future__ import annotations
-
 import queue
 import sys
 from collections import defaultdict

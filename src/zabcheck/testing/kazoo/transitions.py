@@ -6,8 +6,6 @@ a thread at once only if nothing else could happen to its client first; a fault 
 The names and docstrings of the transitions are shown to users.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Translates kazoo's requests to the model's, and the model's answers to kazoo's results."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import partial

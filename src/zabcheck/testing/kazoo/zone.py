@@ -3,8 +3,6 @@
 The variables are clock readings and random numbers. All bounds are strict, since two of them are almost never equal.
 """
 
-from __future__ import annotations
-
 import weakref
 from fractions import Fraction
 from itertools import count
