@@ -117,7 +117,8 @@ def _list_children(value: Any) -> Iterable[object]:
 def _list_members(owner: type | ModuleType) -> Iterator[tuple[str, object]]:
     """Yield attributes, without Python's bookkeeping such as ``__slotnames__``, which appears on first use."""
     for name, value in vars(owner).items():
-        is_bookkeeping = name[0] == name[-1] == "_" and not isinstance(value, FunctionType)
+        is_method = isinstance(value, FunctionType) and not name.startswith("__annotate")
+        is_bookkeeping = name[0] == name[-1] == "_" and not is_method
         if name.isidentifier() and not is_bookkeeping and type(value).__name__ not in INERT_TYPES:
             yield name, value
 
