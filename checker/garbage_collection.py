@@ -1,11 +1,8 @@
 """Tunes Python's cyclic garbage collector for work that builds many long-lived objects."""
 
 import gc
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 # Allocations between runs of the garbage collector. Python's default is 700 or 2,000.
 GC_THRESHOLD = 50_000

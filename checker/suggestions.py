@@ -4,16 +4,13 @@ import inspect
 import re
 import traceback
 from annotationlib import Format
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import reduce
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.errors import UsageError
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
-
 
 ISSUE_NUMBER = re.compile(r"\d{2,}")
 MAX_LISTED_NAMES = 12

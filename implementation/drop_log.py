@@ -1,10 +1,7 @@
 """Logs the connections that a server drops, at a bounded rate, so that a flood cannot fill the disk."""
 
 import asyncio
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from collections.abc import Callable
 
 MAX_LINES_PER_WINDOW = 50
 WINDOW_SECONDS = 10.0

@@ -1,5 +1,6 @@
 """The configuration of a quorum peer: server id, membership and tick limits (``QuorumPeerConfig``)."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,6 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED
 from zabcheck.traces.membership.members import UNBOUNDED, build_recorded_ensemble
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
     from pathlib import Path
 
     from zabcheck.formats.config.ensemble import PeerAddress

@@ -4,6 +4,7 @@ Client sessions are accepted only while the peer is serving.
 """
 
 import asyncio
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -19,8 +20,6 @@ from zabcheck.implementation.status_lines import format_status_prefix
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.implementation.configuration import ServerConfiguration
 
 

@@ -5,14 +5,13 @@ applies the resulting `TxnEntry` to the `StateMachine` (the database). The two s
 keeps protocol decisions out of the client code.
 """
 
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from zabcheck.formats.config.config_string import decode_reconfig_body
 from zabcheck.formats.transactions import RECONFIG
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.formats.jute import JuteReader
     from zabcheck.model.configuration import Configuration
 

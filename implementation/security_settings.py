@@ -6,6 +6,7 @@ configure a disabled feature (``ssl.keyStore.location``) weaken nothing when the
 """
 
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -17,8 +18,6 @@ from zabcheck.formats.config.zoo_cfg import parse_ensemble
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.formats.config.java_properties import JavaProperty
 
 _DISABLED = ("false", "no", "off", "0", "")

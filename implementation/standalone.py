@@ -6,6 +6,7 @@ is durable. All transactions that arrive during one fsync share the next one (gr
 
 import asyncio
 from collections import deque
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -20,8 +21,6 @@ from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.configuration import ServerConfiguration
     from zabcheck.implementation.replication import Request
 

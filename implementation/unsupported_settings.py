@@ -1,12 +1,11 @@
 """Detects ``zoo.cfg`` settings that the reference server ignores, so that the user can be warned."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.zoo_cfg import MEMBERSHIP_PREFIXES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.formats.config.java_properties import JavaProperty
 
 SUPPORTED_KEYS = frozenset(

@@ -5,6 +5,7 @@ or a falsy ``because(...)`` that explains the violation; its server arguments ap
 `properties` has the definitions and their sources.
 """
 
+from collections.abc import Callable, Container, Iterable, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
@@ -19,8 +20,6 @@ from zabcheck.model.formatting import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Sequence
-
     from zabcheck.model.transaction import Txn
 
 Txns = tuple["Txn", ...]

@@ -1,12 +1,11 @@
 """The coverage goals of the invariants on delivery, which `zab` and `zookeeper` share."""
 
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-
     from zabcheck.checker import Model
 
 # By goal: the invariants that it exercises. One delivered transaction can violate the first group, but has no order.

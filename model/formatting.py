@@ -1,12 +1,11 @@
 """Formats counts, server names and transactions for violation messages and step descriptions."""
 
+from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.model.transaction import is_next_zxid
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
-
     from zabcheck.model.transaction import Txn, Zxid
 
 

@@ -8,11 +8,9 @@ weight zero do not count, and division truncates toward zero as in Java, which m
 """
 
 from abc import ABC, abstractmethod
+from collections.abc import Container, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Container, Mapping
+from typing import Any
 
 
 @dataclass(frozen=True)

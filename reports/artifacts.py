@@ -1,6 +1,7 @@
 """The files of an evidence directory: HTML page, diagram, trace or events, and a README that describes the failure."""
 
 import os
+from collections.abc import Container, Mapping, Sequence
 from pathlib import Path
 from shlex import join
 from typing import TYPE_CHECKING
@@ -10,8 +11,6 @@ from zabcheck.reports.diagram.export import EXPORTERS
 from zabcheck.reports.diagram.page import render_page
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Mapping, Sequence
-
     from zabcheck.reports.ci_formats.suite import Suite
     from zabcheck.reports.diagram.page import ReportPage
 

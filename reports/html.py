@@ -1,5 +1,6 @@
 """Builds the content of the HTML report of a search or a scenario. `reports.diagram.page` renders it."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -26,8 +27,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.proof.result import RefinementResult
     from zabcheck.checker.result import CheckResult, ScenarioResult
     from zabcheck.reports.text.plan_steps import AnswerLine

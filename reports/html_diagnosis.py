@@ -3,6 +3,7 @@
 A page that shows the result needs ``diagnosis.css`` and ``copy.js``.
 """
 
+from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.reports.text.answer import list_answer_lines
 from zabcheck.reports.text.plan_steps import StepText
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.reports.text.plan_steps import AnswerLine
     from zabcheck.traces.results.outcome import Outcome
 

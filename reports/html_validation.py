@@ -1,5 +1,6 @@
 """Builds the content of the HTML report of a validation. `reports.diagram.page` renders it."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -21,8 +22,6 @@ from zabcheck.traces.results.guarantees import GUARANTEES
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.results.outcome import Outcome
 
 # The verdicts of a recording's properties, in table order.

@@ -6,13 +6,12 @@ as long as the checker detects it.
 
 import re
 import textwrap
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import GENERATED_TEST
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.result import CheckResult
 
 _LINE_WIDTH = 88  # the default of black and ruff

@@ -1,5 +1,6 @@
 """Measures which transitions, roles and phases of the model a recording exercises."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -35,8 +36,6 @@ from zabcheck.traces.event import (
 from zabcheck.traces.results.outcome import ModelCoverage
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.history.tracker import HistoryTracker
     from zabcheck.traces.rules.base import EventHandlers
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from functools import cache
 from inspect import cleandoc
 from typing import TYPE_CHECKING, Any
@@ -16,7 +17,6 @@ from zabcheck.former_names import translate_release
 from zabcheck.traces.event import SCHEMA, Event, Hex, Recording, Started
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
     from typing import BinaryIO
 
     from zabcheck.traces.event import Base

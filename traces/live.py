@@ -6,6 +6,7 @@ Explaining each past election costs even more, so `LiveValidator.assess` leaves 
 
 import math
 import time
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from dataclasses import replace
@@ -34,8 +35,6 @@ from zabcheck.traces.rule_engine import Validator
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.readers.logs.files import ServerLog

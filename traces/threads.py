@@ -3,14 +3,13 @@
 import resource
 import threading
 from collections import deque
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.problem import count_usable_cpus
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 

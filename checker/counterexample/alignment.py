@@ -7,14 +7,13 @@ failure does not prove that no matching run exists.
 """
 
 from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from heapq import heappop, heappush
 from itertools import count
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.checker.evaluation.evaluator import PathStep, State
 
     # Consecutive steps, each with the state after it. The states between them are not observed.

@@ -5,6 +5,7 @@ own functions, and an engine defect cannot yield a false counterexample.
 """
 
 import dataclasses
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +22,6 @@ from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.result import FieldChange, Step, Trace
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance
 

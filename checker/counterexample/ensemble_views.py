@@ -1,6 +1,7 @@
 """Builds the `EnsembleView` of each state of a run, for a model that has an `EnsembleSpec`."""
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import lru_cache
 from typing import TYPE_CHECKING
@@ -9,8 +10,6 @@ from zabcheck.checker.dsl.ensemble_view import GuaranteeView
 from zabcheck.checker.evaluation.selection import build_selection
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView, ServerView
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
 

@@ -5,6 +5,7 @@ path and raises the exception again, so the message and the trace agree even if 
 """
 
 import traceback
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -23,8 +24,6 @@ from zabcheck.checker.evaluation.evaluator import find_false_constraint
 from zabcheck.checker.result import ErrorTrace, SourceFrame, Step
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.checker.dsl.declarations import Declaration, Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State
 

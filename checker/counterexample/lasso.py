@@ -5,14 +5,13 @@ instance or disables it in every state. In a strongly connected component that a
 that visits a witness for each instance is one.
 """
 
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
 from zabcheck.checker.dsl.declarations import PropertyKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.checker.counterexample.builder import LivenessViolation
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State

@@ -6,6 +6,7 @@ actor's role, the subject's location or its status.
 
 import dataclasses
 import re
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.message_flow import list_actors
@@ -13,8 +14,6 @@ from zabcheck.checker.dsl.report_data import ImportantNarration, ProblemStatus
 from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
-
     from zabcheck.checker.dsl.declarations import LifecycleSpec
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.result import Trace

@@ -4,6 +4,7 @@ Steps are matched by transition name and rendered arguments. A trace that no lon
 only that schedule: it is no evidence that the property holds.
 """
 
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -27,8 +28,6 @@ from zabcheck.checker.result import REFINEMENT_PROPERTY, ReplayResult
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State

@@ -4,6 +4,7 @@ For each unreduced run, the reduced model must have a run that is no longer and 
 goals. A shortest reduced path whose steps the unreduced model can take is then a shortest path of that model too.
 """
 
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,6 @@ from zabcheck.checker.dsl.declarations import SAFETY_KINDS, PropertyKind
 from zabcheck.checker.evaluation.evaluator import PathStep
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.result import Trace
 

@@ -9,6 +9,7 @@ import dis
 import gc
 import sys
 from collections import deque
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from operator import is_
@@ -21,7 +22,6 @@ from zabcheck.checker.dsl.values import ATOMIC_TYPES, get_field_names, is_record
 from zabcheck.checker.errors import CHECKER_DIR, ContractError, locate_caller
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
     from types import CodeType, FrameType
 
     from zabcheck.checker.dsl.primitives import StateAccessor

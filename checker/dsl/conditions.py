@@ -8,7 +8,7 @@ parsing of their source.
 
 import ast
 import sys
-from collections.abc import AsyncIterator, Awaitable, Iterator, ValuesView
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, ValuesView
 from enum import Enum
 from functools import lru_cache, partial
 from inspect import isroutine
@@ -20,7 +20,6 @@ from zabcheck.checker.dsl.values import is_same_value
 from zabcheck.checker.errors import ContractError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
     from types import CodeType, FrameType
 
     from zabcheck.checker.dsl.origins import Origin

@@ -3,16 +3,13 @@
 import dis
 import gc
 import itertools
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache, partial
 from types import CodeType, FunctionType, MethodType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.errors import ContractError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
 
 ENDLESS = (itertools.count, itertools.cycle, itertools.repeat)
 MAX_SCANNED_ITEMS = 100

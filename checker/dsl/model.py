@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import inspect
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import is_dataclass
 from itertools import chain
@@ -46,7 +47,6 @@ from zabcheck.checker.errors import ContractError, UsageError, locate_function
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
     from random import Random
     from typing import Unpack
 

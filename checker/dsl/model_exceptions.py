@@ -2,14 +2,11 @@
 
 import signal
 import traceback
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.errors import CheckerError, StopRequest, is_model_frame, locate_caller
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 def is_control_flow(error: BaseException) -> bool:

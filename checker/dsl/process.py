@@ -9,6 +9,7 @@ if the generator is deterministic and keeps all its state in its own frames.
 from __future__ import annotations
 
 import gc
+from collections.abc import Callable, Generator
 from dataclasses import dataclass, field
 from types import FunctionType, GeneratorType
 from typing import TYPE_CHECKING, Any, ClassVar
@@ -22,7 +23,6 @@ from zabcheck.checker.errors import ContractError, locate_caller
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator
     from types import CodeType, FrameType
 
 # A process that needs more answers to reach a state is assumed to have infinitely many states.

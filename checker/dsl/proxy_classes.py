@@ -1,17 +1,14 @@
 """Builds proxy classes: subclasses of a model's classes whose instances keep their fields in the checker's state."""
 
 import dataclasses
-from collections.abc import MutableMapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from functools import cache, cached_property
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from zabcheck.checker.dsl.values import get_field_names, is_generated_method, is_same_value
 from zabcheck.checker.errors import ContractError, locate_caller
 from zabcheck.checker.suggestions import format_suggestion
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
 
 
 class StateProxy:

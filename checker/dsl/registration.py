@@ -1,6 +1,7 @@
 """Checks that keep a model's declarations from being dropped or misread without an error."""
 
 import inspect
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.declarations import Property, PropertyOptions
@@ -10,8 +11,6 @@ from zabcheck.checker.errors import ContractError, locate_caller, locate_functio
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Mapping, Sequence
-
     from zabcheck.checker.dsl.declarations import Declaration, Instance, Transition
     from zabcheck.checker.dsl.iterators import Scanned
 

@@ -6,8 +6,9 @@ compare a component that it has stored before.
 """
 
 import dataclasses
+from collections.abc import Callable
 from functools import cache
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.dsl.values import (
     ATOMIC_TYPES,
@@ -17,9 +18,6 @@ from zabcheck.checker.dsl.values import (
     explain_invalid_value,
     make_parts_getter,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 class InvalidValueError(Exception):

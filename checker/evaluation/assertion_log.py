@@ -6,6 +6,7 @@ that no state lies beyond the bound. Any other failure in a disabled step is dis
 includes a fault or an intervention, in which a bound is a guard.
 """
 
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import StopCause, StopReason
@@ -14,8 +15,6 @@ from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.dict_order import DictOrderError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.checker.evaluation.selection import Selection
 
 # A loop may end only at a bound, so a run is followed past this many false bounds, and no further.

@@ -1,5 +1,6 @@
 """Makes the choices that select one branch of a decision tree: a conjunct of an invariant, or one run of a step."""
 
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.primitives import _sort_members
@@ -8,8 +9,6 @@ from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator
 from zabcheck.checker.evaluation.set_members import BUCKETS, has_members
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct, OptionLabeler
     from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
     from zabcheck.checker.evaluation.set_members import MemberQuery

@@ -7,15 +7,13 @@ The runs of a split step (see `set_choices`) are paired in the same way.
 """
 
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import explain_invalid_value
 from zabcheck.checker.evaluation.state_proxies import NestedFixedKeyDict
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
 
 # The value that stands for an option, and the number of earlier options with that value.
 Label = tuple[Any, int]

@@ -18,6 +18,7 @@ import ast
 import builtins
 import linecache
 import warnings
+from collections.abc import Iterable, Iterator
 from copy import deepcopy
 from functools import lru_cache
 from itertools import count
@@ -28,7 +29,6 @@ from zabcheck.checker.dsl.conditions import because
 from zabcheck.checker.dsl.primitives import require
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
     from types import FunctionType
 
 # The free variable that holds the selector.

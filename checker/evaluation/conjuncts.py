@@ -11,6 +11,7 @@ violations and errors are exactly the interpreter's.
 
 import dataclasses
 import itertools
+from collections.abc import Callable, Iterable, Sequence
 from enum import Enum, EnumType
 from operator import is_
 from types import CellType, CoroutineType, FunctionType, MethodType
@@ -34,7 +35,6 @@ from zabcheck.checker.evaluation.set_members import MemberQuery, filter_bucket, 
 from zabcheck.checker.evaluation.state_proxies import FixedKeyDict, NestedFixedKeyDict
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
     from types import CodeType
 
     from zabcheck.checker.dsl.declarations import Instance, Property

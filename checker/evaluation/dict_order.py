@@ -9,20 +9,18 @@ its initial order; if a step assigns the keys in another order, a function that 
 test only samples the orders, the result says so.
 """
 
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import cache
 from itertools import permutations
 from math import factorial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 from weakref import WeakKeyDictionary
 
 from zabcheck.checker.dsl.assignments import find_model_frame
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.evaluation.iteration_sites import is_order_independent
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
 
 Path = tuple[Any, ...]
 

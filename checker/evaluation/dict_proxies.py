@@ -1,7 +1,7 @@
 """Cells that stand for ``dict``, ``defaultdict``, ``Counter``, ``OrderedDict`` and subclasses."""
 
 from collections import Counter, OrderedDict, defaultdict
-from collections.abc import ItemsView, KeysView, Mapping, ValuesView
+from collections.abc import Callable, ItemsView, Iterable, Iterator, KeysView, Mapping, ValuesView
 from copy import copy
 from typing import TYPE_CHECKING, Any, ClassVar
 
@@ -11,8 +11,6 @@ from zabcheck.checker.errors import ContractError, locate_caller, locate_functio
 from zabcheck.checker.evaluation.replacements import suggest_default
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.checker.evaluation.dict_order import UnknownOrder
 
 # The members of a dict subclass that do not change how its items are read and written.

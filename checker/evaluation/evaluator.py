@@ -3,6 +3,7 @@
 It defines the meaning of a model. The memoizing evaluators are optimizations, and are tested against it.
 """
 
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, is_dataclass
 from functools import cached_property
 from itertools import chain
@@ -33,8 +34,6 @@ from zabcheck.checker.evaluation.state_schema import StateSchema
 from zabcheck.checker.suggestions import format_suggestion, suggest_keyword
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.selection import Selection
 

@@ -5,6 +5,7 @@ import inspect
 import linecache
 import textwrap
 import traceback
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -16,7 +17,6 @@ from zabcheck.checker.errors import CHECKER_DIR
 from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator, ReadReportingAccessor
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from types import CodeType
 
     from zabcheck.checker.dsl.declarations import Instance

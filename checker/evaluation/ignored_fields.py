@@ -4,14 +4,13 @@ A search discards writes to these fields, so they are equal in all states. A tra
 This is sound only if nothing depends on the fields. TLC trusts a ``VIEW`` on that point; here, reading one is an error.
 """
 
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NoReturn, Self
 
 from zabcheck.checker.dsl.primitives import _narration_enabled, append, ignored_writes
 from zabcheck.checker.errors import ContractError, locate_caller
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.checker.dsl.declarations import Transition
     from zabcheck.checker.dsl.primitives import StateAccessor
 

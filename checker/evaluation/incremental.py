@@ -4,6 +4,7 @@ Model functions are deterministic, so this gives the interpreter's results. It b
 from its first step, also in a scope whose states rarely repeat.
 """
 
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.model import has_user_code
@@ -29,8 +30,6 @@ from zabcheck.checker.evaluation.evaluator import (
 from zabcheck.checker.evaluation.ignored_fields import affects_fairness
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
     from zabcheck.checker.dsl.declarations import Transition
     from zabcheck.checker.dsl.primitives import StepContext
     from zabcheck.checker.evaluation.evaluator import Evaluator

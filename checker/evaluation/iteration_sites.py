@@ -11,7 +11,7 @@ import builtins
 import dataclasses
 import dis
 import linecache
-from collections.abc import MappingView
+from collections.abc import Callable, Iterable, Iterator, MappingView
 from functools import lru_cache
 from inspect import getmodule
 from itertools import islice, product, starmap, takewhile
@@ -26,7 +26,6 @@ from zabcheck.checker.dsl.values import is_generated_method
 from zabcheck.checker.errors import CHECKER_DIR
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
     from types import CodeType, FrameType
 
 

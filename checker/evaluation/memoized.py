@@ -5,6 +5,7 @@ a decision tree over its reads, which is sound because model functions are deter
 exposed for partial-order reduction: two steps commute if neither writes a field that the other reads or writes.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -20,8 +21,6 @@ from zabcheck.checker.evaluation.evaluator import (
 from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import Operation, StateIds

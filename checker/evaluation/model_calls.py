@@ -1,5 +1,6 @@
 """Calls transitions and properties, and detects the uses of state objects that would behave differently in Python."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs, reject_lost_writes
@@ -8,8 +9,6 @@ from zabcheck.checker.evaluation.dict_order import DictOrderError, iteration_log
 from zabcheck.checker.evaluation.sharing_probe import SharingProbe
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.dsl.declarations import Instance
 
 

@@ -4,14 +4,12 @@ Journals store names, because functions cannot be stored. Two functions share a 
 """
 
 import sys
+from collections.abc import Callable
 from types import FunctionType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.dsl.values import Exact, explain_invalid_value
 from zabcheck.checker.errors import ContractError, locate_caller, locate_function
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 class OperationNames(dict[Any, str]):

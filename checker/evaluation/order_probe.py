@@ -1,13 +1,12 @@
 """Tests whether a model function depends on the order of a dict, by running it with the keys in other orders."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.dict_order import iteration_logs
 from zabcheck.checker.evaluation.probe import Probe
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.evaluation.dict_order import UnknownOrder

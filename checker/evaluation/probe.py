@@ -4,6 +4,7 @@ A test reads the state through the engine's own accessor. A memoizing engine the
 in which the test would pass too.
 """
 
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from zabcheck.checker.dsl.assignments import AssignmentLog, assignment_logs
@@ -13,8 +14,6 @@ from zabcheck.checker.evaluation.dict_order import DictOrderError
 from zabcheck.checker.evaluation.read_tracking import TrackingAccessor, ValueInterner
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.evaluation.state_schema import StateSchema

@@ -4,6 +4,7 @@ Model functions are deterministic, so a result depends only on the values read. 
 `MemoizedEvaluator` both key their decision trees by the ids of these values.
 """
 
+from collections.abc import Callable
 from copy import copy
 from typing import TYPE_CHECKING, Any
 
@@ -12,8 +13,6 @@ from zabcheck.checker.errors import locate_function
 from zabcheck.checker.evaluation.operation_names import OperationNames
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.evaluation.state_schema import StateSchema
 
 # An interned state: the value id of each field.

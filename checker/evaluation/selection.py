@@ -2,6 +2,7 @@
 
 import dataclasses
 import functools
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -22,8 +23,6 @@ from zabcheck.checker.evaluation.evaluator import call_model_function, find_fals
 from zabcheck.checker.suggestions import require_known
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
-
     from zabcheck.checker.dsl.model import Model
 
 OPT_IN_HERE = "opt-in within these bounds"

@@ -8,6 +8,7 @@ With symmetry reduction, all images of a member share its bucket, which therefor
 selects one of those images, and is abandoned unless the set contains it.
 """
 
+from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from zabcheck.checker.dsl.primitives import NotEnabled, SelectingContext, list_candidates, require
@@ -23,8 +24,6 @@ from zabcheck.checker.evaluation.set_members import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.checker.dsl.values import Id
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.evaluator import ChoiceEnumerator

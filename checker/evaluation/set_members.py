@@ -6,18 +6,16 @@ that bucket. A bucket rarely holds more than one member, so the paths after thes
 which the set has that member.
 """
 
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 from itertools import chain, permutations, product
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 from zlib import crc32
 
 from zabcheck.checker.dsl.class_keys import find_classes, list_kind_keys
 from zabcheck.checker.dsl.primitives import SetOf, _filter_members
 from zabcheck.checker.dsl.proxy_classes import StateProxy
 from zabcheck.checker.dsl.values import Exact, Id, encode_canonical, is_same_value, permute
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
 
 # The engine visits every bucket of a part that has members. Checkpoints depend on this number and on the hash.
 BUCKETS = 8

@@ -10,6 +10,7 @@ Reading, replacing, removing or moving a shared object causes no warning. The wa
 error``. The second search has no checkpoint.
 """
 
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -19,8 +20,6 @@ from zabcheck.checker.dsl.values import is_record
 from zabcheck.checker.errors import CheckerError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.checker.dsl.report_data import CopyWarning
 
 # The attribute names and dict keys that lead from the root of a state to an object.

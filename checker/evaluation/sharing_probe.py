@@ -6,6 +6,7 @@ hold one proxy, and an assignment stores the object itself. See `sharing`.
 
 import math
 import sys
+from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import cached_property, partial, reduce
 from typing import TYPE_CHECKING, Any, Self
 
@@ -24,7 +25,6 @@ from zabcheck.checker.evaluation.sharing import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Sequence
     from types import FrameType
 
     from zabcheck.checker.dsl.declarations import Instance

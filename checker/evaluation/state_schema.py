@@ -7,7 +7,7 @@ objects and read and write the fields through a `StateAccessor`.
 
 import dataclasses
 from collections import OrderedDict, deque
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
@@ -49,8 +49,6 @@ from zabcheck.checker.evaluation.state_proxies import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.primitives import StateAccessor
 
 # The label of the extra, last field of every state: the set of assertions and step properties that have failed.

@@ -7,6 +7,7 @@ the state space and seeded random walks. It covers a small model completely.
 
 import time
 from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from heapq import heappop, heappush
@@ -21,8 +22,6 @@ from zabcheck.checker.exploration.plain_comparison import BudgetExhausted, Plain
 from zabcheck.checker.result import add_copy_warning
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.evaluation.evaluator import PathStep, State

@@ -1,5 +1,6 @@
 """The results of a check that a limit or Ctrl-C stops: before the search, during it, or while its result is built."""
 
+from collections.abc import Container
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -13,8 +14,6 @@ from zabcheck.checker.exploration.watchdog import poll_deadline
 from zabcheck.checker.result import CheckResult, Progress, Remark, RemarkKind
 
 if TYPE_CHECKING:
-    from collections.abc import Container
-
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.exploration.problem import Problem, PropertyHit

@@ -1,14 +1,11 @@
 """Finds the shortest trace to an exception that has ended a search or a simulation."""
 
+from collections.abc import Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import SHAPE_ERRORS, CheckerError, ContractError, get_origin
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limits
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # The limits of the search that shortens a random walk. The state space of a simulation may be infinite.
 MAX_STATES, MAX_SECONDS = 2_000_000, 5.0

@@ -12,6 +12,7 @@ A bound is `require_bound` or a constraint. A property
 """
 
 import traceback
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -31,8 +32,6 @@ from zabcheck.checker.evaluation.evaluator import PathStep, find_false_constrain
 from zabcheck.checker.exploration.problem import Problem, PropertyHit, SearchStats, StopSearch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.counterexample.lasso import GraphPath, LivenessGraph
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.selection import LivenessInstance

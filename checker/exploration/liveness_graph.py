@@ -1,5 +1,6 @@
 """The interpreted engine's liveness graph, built on networkx. It is the reference semantics of liveness."""
 
+from collections.abc import Callable, Iterator
 from copy import copy
 from functools import cached_property
 from operator import itemgetter
@@ -13,8 +14,6 @@ from zabcheck.checker.dsl.primitives import ignored_writes
 from zabcheck.checker.evaluation import ignored_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance

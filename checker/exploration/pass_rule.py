@@ -4,6 +4,7 @@ Every front end takes its verdict from `require_evidence`. A violation always st
 """
 
 import copy
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -17,8 +18,6 @@ from zabcheck.checker.evaluation.assertion_log import explain_discarded
 from zabcheck.checker.result import Remark, RemarkKind, append_remarks, format_names
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, PropertyResult

@@ -5,6 +5,7 @@ them, it becomes a warning, and they are copied from then on.
 """
 
 import traceback
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Literal, NoReturn
 
@@ -24,8 +25,6 @@ from zabcheck.checker.exploration.plain_state import MISSING, Difference, PlainS
 from zabcheck.checker.result import CopyWarning, format_chosen, format_step_name
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.dsl.declarations import Declaration, Instance
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.problem import Problem

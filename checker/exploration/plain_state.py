@@ -7,7 +7,7 @@ on the copy, and compares the outcome with a proxy through attribute and item ac
 import dataclasses
 import gc
 from collections import OrderedDict, defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from itertools import chain
 from operator import is_
@@ -24,8 +24,6 @@ from zabcheck.checker.dsl.values import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.assignments import Contents
 
 # Stands for a dict key that only one of two states has.

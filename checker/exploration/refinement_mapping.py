@@ -3,6 +3,7 @@
 Refinement is expressed as an invariant on initial states and a step property, so every engine and report supports it.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
@@ -15,8 +16,6 @@ from zabcheck.checker.evaluation.evaluator import Evaluator
 from zabcheck.checker.evaluation.selection import Selection
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 

@@ -3,6 +3,7 @@
 The graph is built with the interpreter, and is rejected if it is too large to draw.
 """
 
+from collections.abc import Sequence
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Any
 
@@ -15,8 +16,6 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import GraphEdge, GraphNode, StateGraph, format_step_name
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 

@@ -3,6 +3,7 @@
 Only the first search gives results: the second has more states if equal states differ in what they share.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -17,8 +18,6 @@ from zabcheck.checker.exploration.problem import Problem, SearchStats
 from zabcheck.checker.exploration.watchdog import run_within_limits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.exploration.problem import Options
 

@@ -3,6 +3,7 @@
 import gc
 import math
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -51,7 +52,6 @@ from zabcheck.checker.native_engine.session import NativeSession
 from zabcheck.checker.result import Progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.checker.evaluation.evaluator import PathStep, State

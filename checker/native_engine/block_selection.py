@@ -5,11 +5,8 @@ cache. Records that change together, or rarely, have few more rows merged than a
 these are. The choice affects only performance, never a result.
 """
 
+from collections.abc import Sequence
 from itertools import combinations
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 # A search selects blocks when it passes this many states, if its levels still grow by this factor.
 SELECT_AFTER_STATES, MIN_LEVEL_GROWTH = 300_000, 1.1

@@ -7,6 +7,7 @@ import glob
 import socket
 import time
 import weakref
+from collections.abc import Callable, Sequence
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -21,8 +22,6 @@ from zabcheck.checker.native_engine.persistence.destination import require_writa
 from zabcheck.checker.native_engine.rank_channel import RankChannel, Tag, open_channel
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.native_engine.mpi import MpiWorld
 

@@ -11,6 +11,7 @@ repeats, so a trial that clearly lost is not tried again.
 import math
 import time
 from collections import deque
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
@@ -19,8 +20,6 @@ from zabcheck.checker.native_engine.interpreter_trial import InterpreterTrial, N
 from zabcheck.checker.native_engine.miss_advice import explain_miss_rate, suggest_instances
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.exploration.problem import Problem, SearchStats
     from zabcheck.checker.native_engine.session import NativeSession
     from zabcheck.checker.native_engine.table_builder import TableBuilder

@@ -5,6 +5,7 @@ probe wastes little. After the probe, abandoning the trial discards more work, s
 engine would be faster. This hysteresis also keeps timing noise from ending a trial that is far ahead.
 """
 
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.checker.dsl.declarations import PropertyKind
@@ -12,8 +13,6 @@ from zabcheck.checker.evaluation.memoized import MemoizedEvaluator
 from zabcheck.checker.exploration.bfs import InterpretedSearch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.exploration.bfs import Parent
     from zabcheck.checker.exploration.problem import Problem

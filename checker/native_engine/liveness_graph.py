@@ -1,6 +1,7 @@
 """The native engine's liveness graph, which is built and decomposed into components in C (``csrc/liveness``)."""
 
 from bisect import bisect
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import accumulate, groupby
 from operator import itemgetter
@@ -14,8 +15,6 @@ from zabcheck.checker.exploration.problem import POLL_INTERVAL, StopSearch
 from zabcheck.checker.native_engine.state_storage import StateStorage
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.selection import LivenessInstance

@@ -1,14 +1,13 @@
 """Explains why a function keeps missing, and how to rewrite it if a loop is the cause."""
 
 import ast
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.declarations import Property, PropertyKind
 from zabcheck.checker.dsl.origins import find_result_origins
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.dsl.origins import Origin
     from zabcheck.checker.native_engine.table_builder import Path, TableBuilder

@@ -13,14 +13,12 @@ speed across a real network has not been measured; ``benchmarks/two_ranks.py`` t
 import os
 import signal
 import traceback
+from collections.abc import Callable
 from itertools import count
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.errors import CheckerError, UsageError
 from zabcheck.checker.exploration.watchdog import block_preemption
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # Environment variables in which Open MPI, Slurm and MPICH pass the rank and the job size.
 RANK_VARIABLES = ("OMPI_COMM_WORLD_RANK", "PMIX_RANK", "PMI_RANK")

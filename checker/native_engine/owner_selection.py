@@ -6,13 +6,10 @@ values to spread the states evenly. A sample of steps shows both. The choice aff
 
 import math
 from collections import Counter
+from collections.abc import Sequence
 from operator import ne
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.native_engine import block_selection
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 # A search whose last level took it beyond this multiple of the threshold keeps its owners.
 MAX_OVERSHOOT = 10

@@ -2,12 +2,10 @@
 
 import sys
 from collections import deque
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+from typing import Any
 
 # The messages to each rank that may be in transit. This bounds the states that a rank must still accept after it has
 # reached its memory limit.

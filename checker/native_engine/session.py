@@ -1,6 +1,7 @@
 """Pairs the C core with its table builder."""
 
 from array import array
+from collections.abc import Container, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
@@ -28,8 +29,6 @@ from zabcheck.checker.native_engine.state_layout import Layout
 from zabcheck.checker.native_engine.table_builder import TableBuilder
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
-
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem, SearchStats

@@ -5,6 +5,7 @@ or tests one message depends only on the part that holds that message, and a par
 most 256 values.
 """
 
+from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -13,8 +14,6 @@ from zabcheck.checker.dsl.values import Exact, permute
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence, Sized
-
     from zabcheck.checker.dsl.primitives import StateAccessor
     from zabcheck.checker.dsl.values import Id
 

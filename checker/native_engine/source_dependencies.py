@@ -9,13 +9,10 @@ import importlib.util
 import os
 import sys
 import sysconfig
+from collections.abc import Iterator
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 def find_model_modules(roots: set[str]) -> dict[str, str | None]:

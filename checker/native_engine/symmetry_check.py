@@ -20,6 +20,7 @@ are rejected.
 """
 
 import sys
+from collections.abc import Callable, Iterable, Iterator
 from functools import reduce
 from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
@@ -38,8 +39,6 @@ from zabcheck.checker.evaluation.symmetry import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.checker.dsl.values import Id
     from zabcheck.checker.evaluation.conjunct_images import LabeledConjunct
     from zabcheck.checker.evaluation.read_tracking import StateIds

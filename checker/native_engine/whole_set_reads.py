@@ -5,6 +5,7 @@ few dozen states, long before `fallback` can measure a miss rate.
 """
 
 from collections import defaultdict
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.diagnostics import NoteKind, SearchNote
@@ -12,8 +13,6 @@ from zabcheck.checker.dsl.primitives import Cell, SelectingContext, SetOf, get_s
 from zabcheck.checker.errors import locate_caller
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.native_engine.table_builder import TableBuilder
 
 # A frozenset field is growing if it has had more values than this, and more than one per this many states.

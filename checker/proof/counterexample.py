@@ -1,5 +1,6 @@
 """Converts a z3 model to a small finite counterexample, and confirms it by evaluation in Python."""
 
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import cmp_to_key
 from itertools import product
@@ -15,8 +16,6 @@ from zabcheck.checker.proof.result import Refutation
 from zabcheck.checker.proof.solver import SolverBudget, SolverResult, Z3Encoder, solve
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-
     from zabcheck.checker.proof.formula import Relation, Sort
     from zabcheck.checker.proof.obligations import Obligation
     from zabcheck.checker.proof.result import NamedTuples, ObligationResult

@@ -3,6 +3,7 @@
 The individuals of a sort are indexed from 0, in ascending order if the sort is ordered.
 """
 
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -11,8 +12,6 @@ from zabcheck.checker.proof.formula_compiler import compile_predicate, compile_u
 from zabcheck.checker.proof.result import MutantRun
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
     from zabcheck.checker.proof.formula import Formula
     from zabcheck.checker.proof.theory import NamedFormula, Theory, TheoryTransition, Update
 

@@ -8,11 +8,8 @@ sequences or arrays, so formulas whose quantifier alternations form no cycle amo
 an ordered sort. Use `equal` for logical equality, because ``==`` compares the Python objects.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @dataclass(frozen=True)

@@ -6,6 +6,7 @@ rather than all individuals, as in a nested-loop join, because relations are spa
 The generated code takes the relations ``R``, the function tables ``F`` and the index ranges ``D``, each by name.
 """
 
+from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
@@ -26,8 +27,6 @@ from zabcheck.checker.proof.formula import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.proof.theory import Update
 
 BoundVariables = frozenset[Variable]

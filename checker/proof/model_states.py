@@ -1,5 +1,6 @@
 """Numbers the states of a model as a search reaches them, and labels each step with the steps of a theory."""
 
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from struct import Struct
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
@@ -11,8 +12,6 @@ from zabcheck.checker.evaluation.read_tracking import TrackingAccessor
 from zabcheck.checker.proof.read_memo import ReadMemo
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
-
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.evaluation.memoized import Branch

@@ -1,11 +1,10 @@
 """Generates the proof obligations (verification conditions) of an inductive invariant."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.proof.theory import NamedFormula, Theory, TheoryTransition
 
 INITIAL_STAGE, SAFETY_STAGE = "initial state", "safety"

@@ -1,6 +1,7 @@
 """Proves a theory by giving each obligation to z3, and retries with other seeds if z3 gives up."""
 
 import time
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -13,8 +14,6 @@ from zabcheck.checker.proof.result import INTERRUPTED, ObligationResult, ProofRe
 from zabcheck.checker.proof.solver import SolverBudget, SolverResult, Z3Encoder, solve
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.checker.proof.finite_model import Domain, Structure
     from zabcheck.checker.proof.formula import Sort
     from zabcheck.checker.proof.obligations import Obligation

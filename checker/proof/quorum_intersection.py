@@ -9,6 +9,7 @@ z3 is slow to load, so no other module of the checker imports this one.
 
 import math
 import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -18,8 +19,6 @@ import z3
 from zabcheck.checker.result import QuorumAnalysis
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
-
     IsQuorum = Callable[[Mapping[int, Any]], Any]
 
 # The number of minimal losses to list. A majority system of 9 members has 126, and one of 11 has 462.

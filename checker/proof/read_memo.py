@@ -4,10 +4,8 @@ Each function has a decision tree over its reads. This is sound if it is determi
 changes. Several small functions need fewer evaluations than one large one, whose paths would combine all of theirs.
 """
 
-from typing import TYPE_CHECKING, Any, cast
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable
+from typing import Any, cast
 
 Vector = tuple[int, ...]
 

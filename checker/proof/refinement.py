@@ -13,6 +13,7 @@ A complete search shows refinement only within the model's scope, and only relat
 
 from array import array
 from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import starmap
@@ -31,8 +32,6 @@ from zabcheck.checker.proof.theory_states import RefinementMismatch, TheoryState
 from zabcheck.checker.result import REFINEMENT_PROPERTY, Progress, StopCause, StopReason
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
-
     from zabcheck.checker.evaluation.evaluator import PathStep, State
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.checker.exploration.problem import Problem

@@ -1,12 +1,11 @@
 """Result types of proofs and refinement checks."""
 
 from collections import Counter
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.checker.result import StopReason, Trace
     from zabcheck.checker.result import Verdict as Decision
 

@@ -1,6 +1,7 @@
 """Encodes proof obligations for z3 and solves them. Only ``unsat`` counts as proved."""
 
 import time
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -28,8 +29,6 @@ from zabcheck.checker.proof.obligations import INITIAL_STAGE, Obligation
 from zabcheck.checker.proof.result import RESOURCE_LIMIT, TIMEOUT
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.checker.proof.result import Verdict
     from zabcheck.checker.proof.theory import Theory, TheoryTransition, Update
 

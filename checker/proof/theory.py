@@ -7,9 +7,9 @@ is obtained by substituting the updates for the relations.
 
 import inspect
 from annotationlib import Format
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.proof.formula import (
@@ -23,9 +23,6 @@ from zabcheck.checker.proof.formula import (
     Variable,
     find_relations,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,6 @@
 """Executes a theory on numbered states, and memoizes each formula by the relations that occur in it."""
 
+from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from itertools import compress
 from operator import itemgetter, ne
@@ -11,8 +12,6 @@ from zabcheck.checker.proof.formula import find_relations
 from zabcheck.checker.proof.formula_compiler import compile_predicate
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.checker.proof.finite_model import TheoryStep, Tuples
     from zabcheck.checker.proof.theory import NamedFormula, Theory, Update
 

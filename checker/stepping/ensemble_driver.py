@@ -1,12 +1,11 @@
 """Drives a model that has an `EnsembleSpec`: the controls of its picture, and running until the servers are idle."""
 
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import Control
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.stepping.stepper import Stepper, Successor

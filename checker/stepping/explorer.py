@@ -7,6 +7,7 @@ stateless, so such a path can be shared as text and means the same in any proces
 import copy
 import dataclasses
 import random
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
@@ -28,8 +29,6 @@ from zabcheck.checker.stepping.stepper import SAFETY_KINDS, PropertyStatus, Step
 from zabcheck.checker.stepping.tolerant_stepper import TolerantStepper
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.checker.diagnostics import StopCause
     from zabcheck.checker.dsl.declarations import Property
     from zabcheck.checker.dsl.model import Model

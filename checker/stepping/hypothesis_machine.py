@@ -5,6 +5,7 @@ Hypothesis is an optional dependency, and is imported only when a machine is bui
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from contextlib import nullcontext
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
@@ -21,8 +22,6 @@ from zabcheck.checker.exploration.query import build_query
 from zabcheck.checker.stepping.stepper import SAFETY_KINDS, Stepper
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.checker.dsl.declarations import Instance
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State

@@ -6,6 +6,7 @@ are checked after each step.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -18,8 +19,6 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import ActResult, ClaimResult, ScenarioResult
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State
 

@@ -4,6 +4,7 @@ The caller chooses the steps: an interactive user, a stored schedule or a proper
 across processes, so a path can be stored as text; a model that has changed since may lack one of its steps.
 """
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
@@ -18,8 +19,6 @@ from zabcheck.checker.evaluation.selection import build_selection
 from zabcheck.checker.result import format_step_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State

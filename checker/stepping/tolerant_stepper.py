@@ -1,13 +1,12 @@
 """A stepper for which an exception in a transition or property is a fact about a state, which the user can inspect."""
 
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import ContractError
 from zabcheck.checker.stepping.stepper import PropertyStatus, Stepper
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.checker.dsl.declarations import Instance, Property
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.evaluation.evaluator import State

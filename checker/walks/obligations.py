@@ -4,11 +4,10 @@ As in a search, a goal is required from its trigger until it is true or, except 
 states are kept and examined later, because a fault cancels most obligations before they matter.
 """
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.incremental import IncrementalEvaluator, NumberedStep
     from zabcheck.checker.evaluation.selection import LivenessInstance

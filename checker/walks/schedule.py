@@ -4,16 +4,12 @@ Each instance has a mean delay. In every step all instances draw an exponentiall
 with the least is taken. No draw depends on which instances are tried, so skipping disabled ones changes no walk.
 """
 
+from collections.abc import Iterable, Sequence
 from functools import cache
 from math import exp, log
 from random import Random
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.exploration.simulation import SplitMix64
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
 
 MIN_TABLE_SIZE = 1 << 14
 

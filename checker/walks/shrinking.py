@@ -1,5 +1,6 @@
 """Shrinks a walk that violates a property: deletes steps and lowers options while the same property fails."""
 
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -9,8 +10,6 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.walks.walker import Walker
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.checker.evaluation.incremental import NumberedStep
     from zabcheck.checker.walks.scopes import ScopeSource
     from zabcheck.checker.walks.walker import Walk

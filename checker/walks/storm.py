@@ -8,6 +8,7 @@ An event comes in a burst, once the protocol is idle, by chance, or right after 
 """
 
 from collections import defaultdict
+from collections.abc import Iterator
 from math import exp, inf
 from operator import index
 from typing import TYPE_CHECKING, Any
@@ -16,7 +17,6 @@ from zabcheck.checker.evaluation.evaluator import call_model_function
 from zabcheck.checker.walks.schedule import Schedule, draw_log_uniform
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from random import Random
 
     from zabcheck.checker.exploration.problem import Problem

@@ -7,6 +7,7 @@ reach them again. Most storms leave one request for the fair phase, to test that
 A walk can miss a goal by bad luck, so a search of up to `MAX_STATES` states must confirm a liveness violation.
 """
 
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from itertools import chain
@@ -26,8 +27,6 @@ from zabcheck.checker.walks.schedule import Schedule, draw_log_uniform
 from zabcheck.checker.walks.storm import StepGroups, Storm
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator
-
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.incremental import NumberedStep
     from zabcheck.checker.evaluation.selection import LivenessInstance

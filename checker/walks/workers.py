@@ -4,6 +4,7 @@ A process only saves time. If it ends early for any reason, the main process com
 meets and reports any error itself.
 """
 
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -12,7 +13,6 @@ from zabcheck.checker.exploration.problem import POLL_INTERVAL
 from zabcheck.worker import Worker
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
     from multiprocessing.connection import Connection
 
 

@@ -6,6 +6,7 @@ and ``digest`` schemes. Other schemes need additional setup in ZooKeeper and are
 
 import re
 from base64 import b64encode
+from collections.abc import Iterable
 from hashlib import sha1
 from typing import TYPE_CHECKING
 
@@ -15,8 +16,6 @@ from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.implementation.clients import ip_scheme
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.formats.jute import JuteReader
     from zabcheck.implementation.clients.opcodes import Permission
 

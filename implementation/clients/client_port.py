@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections import Counter, defaultdict, deque
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from hmac import compare_digest
 from typing import TYPE_CHECKING
@@ -17,8 +18,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.replication import Request
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.clients.database import Database
     from zabcheck.implementation.clients.results import TxnResult
     from zabcheck.implementation.replication import Replication, TxnEntry

@@ -1,6 +1,7 @@
 """The replicated database: the data tree, the session table, and the application of transactions (``ZKDatabase``)."""
 
 import time
+from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -32,8 +33,6 @@ from zabcheck.model.zookeeper.catalog.client_behavior import get_client_behavior
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.jute import JuteReader
     from zabcheck.implementation.replication import TxnEntry

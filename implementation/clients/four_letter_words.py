@@ -2,14 +2,13 @@
 
 import platform
 import resource
+from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from zabcheck import __version__
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.clients.client_port import ClientPort
 
 # Monitoring tools parse this: the ZooKeeper release whose protocol is implemented, then zabcheck's version.

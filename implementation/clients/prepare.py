@@ -6,6 +6,7 @@ once all prepared transactions are applied.
 """
 
 from collections import deque
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.config.config_string import CONFIG_NODE
@@ -44,8 +45,6 @@ from zabcheck.implementation.clients.requests import (
 from zabcheck.implementation.replication import Request, TxnEntry
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
     from zabcheck.formats.jute import Acl
     from zabcheck.implementation.clients.sessions import SessionTracker
     from zabcheck.implementation.clients.tree import DataTree

@@ -4,13 +4,12 @@ Quotas are not enforced. ZooKeeper enforces them only if ``enforceQuota`` is set
 """
 
 import re
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE, get_parent_path
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.formats.data_tree import Znode
 
 LIMITS_NODE = "/zookeeper_limits"

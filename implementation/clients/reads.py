@@ -3,6 +3,7 @@
 This is the part of ``FinalRequestProcessor.processRequest`` that does not involve transactions.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
@@ -15,8 +16,6 @@ from zabcheck.implementation.clients.requests import MULTI_READ_OPCODES, Operati
 from zabcheck.implementation.clients.watches import Watcher, WatchMode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.data_tree import Znode
     from zabcheck.implementation.clients.tree import DataTree
     from zabcheck.model.zookeeper.catalog.client_behavior import Answers

@@ -5,6 +5,7 @@ Most requests have the same fields as their transaction and reuse its class; a d
 version.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -15,8 +16,6 @@ from zabcheck.implementation.clients.opcodes import CREATE_OPCODES, CreateMode, 
 from zabcheck.implementation.clients.paths import read_path
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.jute import Acl, JuteReader
 
 

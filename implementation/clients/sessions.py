@@ -3,15 +3,12 @@
 Only the leader expires sessions, by proposing ``closeSession``. Learners just report client activity to it.
 """
 
+from collections.abc import Iterator
 from itertools import count
-from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import is_session_id
 from zabcheck.formats.java_compat import to_unsigned64, wrap_int64
 from zabcheck.formats.keeper_error import ErrorCode, KeeperError
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 # Must equal ZooKeeperServer.superSecret, so that sessions can move to and from Apache ZooKeeper servers.
 _SUPER_SECRET = 0xB3415C00

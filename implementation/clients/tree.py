@@ -1,5 +1,6 @@
 """The reference server's data tree, which adds watches, quotas and snapshots to `BaseDataTree`."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats import jute
@@ -21,8 +22,6 @@ from zabcheck.implementation.clients.quotas import QuotaTracker
 from zabcheck.implementation.clients.watches import WatchManager
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.formats.jute import Acl, JuteReader
 
 

@@ -3,6 +3,7 @@
 A standard watch fires once. A persistent watch stays registered, and a recursive one also fires for descendants.
 """
 
+from collections.abc import Iterator
 from enum import IntFlag
 from typing import TYPE_CHECKING, Protocol
 
@@ -10,7 +11,6 @@ from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.implementation.clients.opcodes import EventType
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from collections.abc import Set as AbstractSet
 
     from zabcheck.formats.jute import Acl

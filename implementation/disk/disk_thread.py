@@ -1,6 +1,7 @@
 """Runs disk writes off the event loop, and batches log writes for group commit."""
 
 import asyncio
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING
 
@@ -8,8 +9,6 @@ from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.disk.snapshot_files import pick_snapshot_threshold
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.implementation.disk.storage import Storage
     from zabcheck.implementation.replication import StateMachine
     from zabcheck.model.transaction import Txn, Zxid

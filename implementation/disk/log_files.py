@@ -6,6 +6,7 @@ always the last one in its file.
 """
 
 import os
+from collections.abc import Iterator
 from itertools import dropwhile
 from typing import TYPE_CHECKING
 
@@ -19,7 +20,6 @@ from zabcheck.implementation.disk.entries import decode_entry, encode_entry
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.model.transaction import Txn

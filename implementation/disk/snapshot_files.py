@@ -5,6 +5,7 @@ a single seal.
 """
 
 import random
+from collections.abc import Iterator
 from itertools import chain
 from typing import TYPE_CHECKING
 from zlib import adler32
@@ -17,7 +18,6 @@ from zabcheck.formats.zxids import list_files_by_zxid
 from zabcheck.implementation.disk.directory import fsync_directory
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.implementation.replication import StateMachine

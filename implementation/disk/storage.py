@@ -5,6 +5,7 @@ All methods block. Appends, truncations, snapshots and epoch updates are durable
 
 import os
 from collections import deque
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.disk import epoch_files
@@ -24,7 +25,6 @@ from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.state.log import Log, Stored
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
     from zabcheck.implementation.configuration import ServerConfiguration

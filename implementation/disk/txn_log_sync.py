@@ -4,6 +4,7 @@ The model chooses between DIFF and TRUNC from at most three records. The rest ar
 sent, as with ``ZKDatabase.getProposalsFromTxnLog`` and ``TxnLogProposalIterator``.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -13,8 +14,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.model.transaction import Txn
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.implementation.disk.log_files import TransactionLog
 
 

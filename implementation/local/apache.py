@@ -3,9 +3,9 @@
 import json
 import re
 import shutil
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 from xml.sax.saxutils import escape
 
 from zabcheck.checker import UsageError
@@ -13,9 +13,6 @@ from zabcheck.implementation.local.ensemble import LocalEnsemble
 from zabcheck.implementation.local.jars import build_classpath, detect_release
 from zabcheck.implementation.local.jvm_options import build_java_environment
 from zabcheck.implementation.local.layout import EnsembleLayout, free_ports
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 __all__ = [
     "DEBIAN_JAR_DIR",

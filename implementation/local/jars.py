@@ -3,13 +3,13 @@
 import os
 import re
 import zlib
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 from zipfile import BadZipFile, ZipFile
 
 from zabcheck.checker import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from pathlib import Path
 
 MAIN_CLASS_ENTRY = "org/apache/zookeeper/server/quorum/QuorumPeerMain.class"

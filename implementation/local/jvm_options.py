@@ -4,10 +4,7 @@ A server's flags and a production host's environment often have such options.
 """
 
 import re
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping
 
 # Any property with the first prefix starts the JMX agent, which listens on all interfaces even without a port.
 AGENT_OPTION = re.compile(r"-Dcom\.sun\.management|-XX:\+ManagementServer|-agentlib:jdwp|-Xrunjdwp")

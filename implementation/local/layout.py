@@ -9,6 +9,7 @@ import os
 import random
 import re
 import socket
+from collections.abc import Collection
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -28,8 +29,6 @@ from zabcheck.implementation.security_settings import refuse_security_settings
 from zabcheck.model.zookeeper.catalog.versions import FIXED
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 HOST = "127.0.0.1"

@@ -3,13 +3,13 @@
 import asyncio
 import resource
 import threading
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.proxy import EnsembleProxy
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
     from pathlib import Path
 
     from zabcheck.implementation.local.proxy import ProxyRoute

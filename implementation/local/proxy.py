@@ -9,6 +9,7 @@ ensemble with ``reconfigEnabled=true`` has no proxy.
 """
 
 import asyncio
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -26,7 +27,6 @@ from zabcheck.implementation.local.proxy_connection import CHUNK_SIZE, EofAwareR
 from zabcheck.implementation.wire.quorum_messages import LearnerInfo, decode_from_learner
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterable
     from pathlib import Path
 
     from zabcheck.formats.config.ensemble import PeerAddress

@@ -6,6 +6,7 @@ never reaches the destination.
 """
 
 import asyncio
+from collections.abc import Callable
 from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -13,8 +14,6 @@ from typing import TYPE_CHECKING
 from zabcheck.implementation.local.pcap_writer import ConnectionTap
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.local.pcap_writer import PcapWriter
     from zabcheck.traces.readers.pcap.segments import Endpoint
 

@@ -7,15 +7,12 @@ continues. In a server without bugs, a failure means that a peer has violated th
 The server closes the connection to such a peer. An expected failure is traced as an ``alarm`` event.
 """
 
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.primitives import set_step_context
 from zabcheck.model.zookeeper.assertions import state_consistent
 from zabcheck.model.zookeeper.catalog.switches import Switches
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 
 class ViolationError(Exception):

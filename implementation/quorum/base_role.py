@@ -1,11 +1,10 @@
 """The dependencies shared by the leader and learner roles."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.formats.config.ensemble import PeerAddress
     from zabcheck.implementation.quorum.outbox import PeerOutbox
     from zabcheck.implementation.replication import StateMachine

@@ -5,6 +5,7 @@
 
 import asyncio
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.implementation.wire import notifications
@@ -12,8 +13,6 @@ from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.wire.election_messages import VoteMessage
     from zabcheck.implementation.quorum.outbox import PeerOutbox
     from zabcheck.implementation.quorum.timeouts import Timeouts

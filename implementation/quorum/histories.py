@@ -7,6 +7,7 @@ built lazily, so appending takes amortized constant time.
 """
 
 from collections import deque
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING
@@ -20,7 +21,6 @@ from zabcheck.model.zookeeper.state.log import CommittedLog, History, Log, Store
 from zabcheck.model.zookeeper.state.writes import Write, announce
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
     from concurrent.futures import Future
 
     from zabcheck.implementation.disk.storage import Storage

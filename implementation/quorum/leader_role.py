@@ -7,6 +7,7 @@
 import asyncio
 import time
 from collections import deque
+from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -31,8 +32,6 @@ from zabcheck.model.zookeeper.state.server import Handler, Phase, Stage
 from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.wire.quorum_messages import QuorumMessage
     from zabcheck.model.transaction import Txn, Zxid
 

@@ -6,6 +6,7 @@
 
 import asyncio
 from collections import defaultdict, deque
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -26,8 +27,6 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.config.ensemble import PeerAddress
     from zabcheck.implementation.replication import Request
     from zabcheck.implementation.wire.quorum_messages import QuorumMessage

@@ -1,5 +1,6 @@
 """Buffers a server's outgoing messages until the state that they report is durable."""
 
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.wire.quorum_packets import append_signature
@@ -10,8 +11,6 @@ from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.events import TxnCommitted
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import StateMachine
     from zabcheck.implementation.tracing.tracer import Tracer

@@ -9,6 +9,7 @@ All protocol decisions are the model's. This module decides only when a timeout 
 
 import asyncio
 import time
+from collections.abc import Callable
 from functools import partial
 from itertools import cycle
 from typing import TYPE_CHECKING
@@ -32,8 +33,6 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.traces import event as trace_events
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.implementation.peer_configuration import PeerConfiguration
     from zabcheck.implementation.replication import Request, StateMachine

@@ -1,6 +1,7 @@
 """Builds the model's server state on top of real files, the database and a trace."""
 
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import MAX_EPOCH
@@ -14,7 +15,6 @@ from zabcheck.model.transaction import Txn
 from zabcheck.model.zookeeper.ensemble import new_server
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from concurrent.futures import Future
 
     from zabcheck.implementation.peer_configuration import PeerConfiguration

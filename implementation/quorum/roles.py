@@ -1,13 +1,12 @@
 """Selects the active role object, and starts and stops client service as the protocol phase changes."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import pack_zxid
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.implementation.quorum.leader_role import LeaderRole
     from zabcheck.implementation.quorum.learner_role import LearnerRole
     from zabcheck.implementation.replication import StateMachine

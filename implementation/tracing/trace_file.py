@@ -6,6 +6,7 @@ ensemble's membership, because earlier segments may have been deleted.
 """
 
 import re
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, BinaryIO
 
 from zabcheck.formats import json_lines
@@ -15,7 +16,6 @@ from zabcheck.traces.membership.config_events import encode_membership
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.traces.event import Base

@@ -8,9 +8,9 @@ one may have lost it.
 """
 
 import asyncio
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
 
 from zabcheck.formats.config.ensemble import PeerAddress
 from zabcheck.formats.streams.incremental import DecodeError
@@ -21,9 +21,6 @@ from zabcheck.formats.wire.election_messages import (
     encode_initial_message,
 )
 from zabcheck.implementation.drop_log import DropLog, format_peer
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
 
 CHUNK_SIZE = 1 << 16
 # Seconds allowed for connecting, and for receiving the handshake (cnxTO).

@@ -7,16 +7,13 @@ Reading pauses while the queue is full.
 import asyncio
 import time
 from collections import deque
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 from zabcheck.checker import UsageError
 from zabcheck.formats.streams.incremental import DecodeError
 from zabcheck.formats.wire.quorum_packets import QuorumDecoder, QuorumPacket
 from zabcheck.implementation.drop_log import format_peer
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 CHUNK_SIZE = 1 << 18
 # Reading pauses above this number and resumes at half of it.

@@ -5,8 +5,8 @@ revalidation and ``sync`` responses. Forwarded client requests are auxiliary too
 """
 
 import struct
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
 
 from zabcheck.formats.config import config_string
 from zabcheck.formats.java_compat import to_unsigned64
@@ -18,9 +18,6 @@ from zabcheck.implementation.replication import Request
 from zabcheck.model.transaction import ZERO_ZXID, Txn, Zxid
 from zabcheck.model.zookeeper.state import messages
 from zabcheck.model.zookeeper.state.log import Log, Stored
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
 
 # As in Learner.registerWithLeader.
 PROTOCOL_VERSION = 0x10000

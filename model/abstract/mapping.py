@@ -4,6 +4,7 @@ After each step of a model, it and abstract Zab must agree on each server's epoc
 ``zookeeper``, they must also agree on each leader's history and counted ACKs.
 """
 
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass
 from operator import getitem
 from typing import TYPE_CHECKING, Any
@@ -12,8 +13,6 @@ from zabcheck.model.abstract.instance import find_latest_epoch
 from zabcheck.model.formatting import format_server_name
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
 

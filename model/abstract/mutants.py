@@ -4,6 +4,7 @@ A conjunct that z3 cannot prove shows only that this invariant is too weak for t
 has a concrete counterexample. A mutant without one is harmless: the same invariant proves it safe.
 """
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.model.abstract.instance import ensemble
 from zabcheck.model.abstract.protocol import PARAMETERS
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.proof.finite_model import Structure
     from zabcheck.checker.proof.formula import Term
     from zabcheck.checker.proof.theory import Theory, TheoryTransition

@@ -5,6 +5,7 @@ abstract state remembers promises, histories and acknowledgements that the model
 each server's acceptedEpoch, currentEpoch, log and deliveries are compared.
 """
 
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import combinations
 from typing import TYPE_CHECKING
@@ -25,8 +26,6 @@ from zabcheck.model.zab.scope import server_ids
 from zabcheck.model.zab.state import Phase, Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker import Id
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure

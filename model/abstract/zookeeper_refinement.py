@@ -7,6 +7,7 @@ A transaction counts as delivered once it is both applied and on disk, because t
 the log thread.
 """
 
+from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import permutations
 from typing import TYPE_CHECKING
@@ -30,8 +31,6 @@ from zabcheck.model.zookeeper.state.messages import CLOSED_LINK, Ack, Commit, Ro
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.proof.finite_model import Structure
     from zabcheck.checker.proof.theory import Theory

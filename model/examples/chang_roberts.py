@@ -7,14 +7,11 @@
 - Demonstrates: `SetOf` and several initial states.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import product
-from typing import TYPE_CHECKING
 
 from zabcheck.checker import Model, SetOf, option, require
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @dataclass(frozen=True)

@@ -7,14 +7,11 @@
 - Demonstrates: `choose` and ``fair=False``.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
-from typing import TYPE_CHECKING
 
 from zabcheck.checker import Model, choose, option, require
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 @dataclass(frozen=True)

@@ -4,6 +4,7 @@ The client that sees all registrations creates the persistent node ``/open``. Co
 clients delete their nodes after passing.
 """
 
+from collections.abc import Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -27,8 +28,6 @@ from zabcheck.model.recipes.requests import (
 from zabcheck.model.recipes.service import Scope, State, clients, coordination, flaw, must_end, said
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 FOLDER = "/barrier"

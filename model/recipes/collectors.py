@@ -10,6 +10,7 @@ K`` lets N collectors be late or crash until they have sent K heartbeats. From t
 keep that search small with other faults enabled, add ``--crashes 0``.
 """
 
+from collections.abc import Generator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import combinations
@@ -60,8 +61,6 @@ from zabcheck.model.recipes.service import (
 from zabcheck.model.recipes.tree import Tree, find
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 

@@ -3,6 +3,7 @@
 A watch event carries no data, so a subscriber reads the node again and sets the next watch in the same request.
 """
 
+from collections.abc import Generator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -25,8 +26,6 @@ from zabcheck.model.recipes.requests import (
 from zabcheck.model.recipes.service import Scope, State, clients, coordination, flaw, said
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 DATABASE = "/database"

@@ -4,6 +4,7 @@ As in ZooKeeper's recipe, a client watches ``/ready`` before registering. Otherw
 between its count and its watch.
 """
 
+from collections.abc import Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -28,8 +29,6 @@ from zabcheck.model.recipes.requests import (
 from zabcheck.model.recipes.service import Scope, State, clients, coordination, flaw, must_end, said
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 FOLDER = "/barrier"

@@ -4,6 +4,7 @@ A paused master may resume after its session has expired. Each master therefore 
 fencing token, and the protected resource rejects older tokens.
 """
 
+from collections.abc import Generator
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.recipes.requests import (
@@ -37,8 +38,6 @@ from zabcheck.model.recipes.service import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id, because
 
 MASTER = "/master"

@@ -8,13 +8,11 @@ The number of heartbeats is bounded. The last one stands for a collector that st
 assumption, every live collector would end up declared dead. A reliable collector starts with its last heartbeat.
 """
 
+from collections.abc import Generator
 from contextlib import suppress
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.model.recipes.requests import BadVersion, GetData, Node, NoNode, SetData
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
 
 LAST_HEARTBEAT = "last heartbeat"
 DEAD_PREFIX = "dead since version "

@@ -3,6 +3,7 @@
 In a trace, ``/lock/c1.1-0`` is the znode of client ``c1``, session 1, with sequence number 0.
 """
 
+from collections.abc import Callable, Generator
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.recipes.requests import (
@@ -38,8 +39,6 @@ from zabcheck.model.recipes.service import (
 from zabcheck.model.recipes.tree import LAST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator
-
     from zabcheck.checker import Id, because
 
 FOLDER = "/lock"

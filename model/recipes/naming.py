@@ -1,5 +1,6 @@
 """Naming recipe: sequential nodes yield unique numbers as long as their parent is never deleted."""
 
+from collections.abc import Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -23,8 +24,6 @@ from zabcheck.model.recipes.service import Scope, State, coordination, flaw, mus
 from zabcheck.model.recipes.tree import LAST
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 FOLDER = "/jobs"

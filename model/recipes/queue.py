@@ -3,6 +3,7 @@
 The steps are those of the lock recipe. The additional property is that no client is overtaken.
 """
 
+from collections.abc import Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -12,8 +13,6 @@ from zabcheck.model.recipes.requests import Belief, Node, Say, SessionExpired
 from zabcheck.model.recipes.service import Scope, State, clients, coordination, flaw, must_end, said
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 SERVED = Belief("has been served", FOLDER, "FirstInFirstOut")

@@ -8,17 +8,15 @@ Transactions are applied lazily, only when the client could observe them. This r
 observable behaviour.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker import Answer, Cell, choose, require
 from zabcheck.model.recipes.requests import Event, Exists, GetChildren, Path
 from zabcheck.model.recipes.tree import Change, Nodes, Query, changed, children, find, parent
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 Watch = tuple[str, Path]  # the kind, "data" or "children", and the watched path
 

@@ -6,11 +6,9 @@ sees a client, socket or thread, so the same function runs in the checker and ag
 
 from __future__ import annotations
 
+from collections.abc import Generator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Generator
+from typing import Any
 
 
 @dataclass(frozen=True)

@@ -24,11 +24,12 @@ numbers wrap to -2147483648 instead.
 from __future__ import annotations
 
 from annotationlib import Format
+from collections.abc import Callable, Generator, Iterable
 from dataclasses import dataclass, field, replace
 from functools import partial, wraps
 from inspect import isgeneratorfunction, signature
 from itertools import combinations
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker import (
     Answer,
@@ -78,9 +79,6 @@ from zabcheck.model.recipes.requests import (
     fault_of,
 )
 from zabcheck.model.recipes.tree import Change, Leader, Tree
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Generator, Iterable
 
 LOST = "connection lost"  # queued among a client's watch events
 

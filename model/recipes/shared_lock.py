@@ -1,5 +1,6 @@
 """Read/write lock recipe: a reader waits for earlier writers, and a writer waits for all earlier clients."""
 
+from collections.abc import Generator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -18,8 +19,6 @@ from zabcheck.model.recipes.service import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Generator
-
     from zabcheck.checker import Id
 
 READS = Belief("reads", FOLDER, shared=True)

@@ -5,6 +5,7 @@
 
 # ruff: noqa: ARG002 - some arguments are used only by subclasses
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,6 @@ from zabcheck.model.transaction import Zxid, next_zxid
 from zabcheck.model.zab.history import LogEntry
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.checker import Id
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zab.history import History, Log

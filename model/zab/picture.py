@@ -1,5 +1,6 @@
 """Describes a state for the ensemble picture, and names the steps that a user takes on it."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView, EntryView, MessageView, ServerView
@@ -22,8 +23,6 @@ from zabcheck.model.zab.properties.ordering import get_delivered
 from zabcheck.model.zab.scope import model
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker import Id
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zab.messages import Message

@@ -6,6 +6,7 @@ small scopes, which shows that every property can fail.
 
 # ruff: noqa: ARG002 - an override may ignore arguments
 
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -15,8 +16,6 @@ from zabcheck.model.zab.history import LogEntry
 from zabcheck.model.zab.scope import Scope, model
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.checker import Id
     from zabcheck.model.zab.history import History, Log
     from zabcheck.model.zab.state import Peer, Report, Server

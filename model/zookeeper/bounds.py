@@ -1,13 +1,10 @@
 """Describes the bounds of a search in words, for the summary of a pass."""
 
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
 
 from zabcheck.checker.dsl.scope import format_flags, list_options
 from zabcheck.model.formatting import format_count
 from zabcheck.model.zookeeper.scope import Scope
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 # By option: what it counts.
 NOUNS = {

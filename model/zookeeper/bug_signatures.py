@@ -4,6 +4,7 @@ Several bugs share the switch ``newleader``, and the fix of ZOOKEEPER-4882 disab
 that such a switch makes impossible need not show the bug, so each of these bugs has a test of its own mechanism.
 """
 
+from collections.abc import Iterable, Iterator
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -11,8 +12,6 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
 

@@ -9,6 +9,7 @@ No directory has an older, fuzzy or damaged snapshot, or an ``acceptedEpoch`` ab
 The functions only slice tuples, so that a fault in the storage code cannot remove the directories that would expose it.
 """
 
+from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import combinations_with_replacement
 from typing import TYPE_CHECKING
@@ -18,8 +19,6 @@ from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.model.broadcast_properties import Txns
 
 # The latest established epoch. It has committed none of its own proposals.

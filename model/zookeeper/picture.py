@@ -1,5 +1,6 @@
 """Describes a state for the ensemble picture, and names the steps that a user takes on it."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.ensemble_view import EnsembleSpec, EnsembleView, EntryView, MessageView, ServerView
@@ -26,8 +27,6 @@ from zabcheck.model.zookeeper.state.messages import (
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.scope import Scope
     from zabcheck.model.zookeeper.state.messages import Notification, Packet

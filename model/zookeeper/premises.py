@@ -10,6 +10,7 @@ If a handler reads an erased value, a vote-by-vote check repeats its search with
 abstract election is inconclusive, and names the function and the field.
 """
 
+from collections.abc import Callable, Collection, Iterator
 from copy import copy
 from dataclasses import dataclass, fields, replace
 from itertools import permutations, product
@@ -27,8 +28,6 @@ from zabcheck.model.zookeeper.state.messages import Notification, Role, Vote
 from zabcheck.model.zookeeper.state.server import Handler, Server, SyncMode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
-
     from zabcheck.model.zookeeper.scope import Scope
     from zabcheck.model.zookeeper.state.server import Outbox
 

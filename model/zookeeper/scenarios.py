@@ -7,6 +7,7 @@ An act's remark is the caption of each of its steps, so it must be true througho
 acts have no steps: they describe the initial state and the outcome.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker import Act, Claim, Do, Let, Script
@@ -18,8 +19,6 @@ from zabcheck.model.zookeeper.scope import Scope
 from zabcheck.model.zookeeper.state.messages import Role, Vote
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.model.zookeeper.ensemble import State
 
 # Transitions that run only when a script names them: faults, timeouts, client writes and election outcomes.

@@ -8,6 +8,7 @@ has a state for each voter, in which it leads and no message is in transit. With
 leader, because all logs are empty and the higher id wins a tie.
 """
 
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -21,8 +22,6 @@ from zabcheck.model.zookeeper.state.log import make_log
 from zabcheck.model.zookeeper.state.vote_history import CastVotes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.model.zookeeper.ensemble import State
 

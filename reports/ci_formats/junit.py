@@ -1,5 +1,6 @@
 """JUnit XML output, in the dialect that Jenkins and GitLab read."""
 
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 from xml.etree import ElementTree as ET
@@ -10,8 +11,6 @@ from zabcheck.reports.text.job_log import escape_xml
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.reports.ci_formats.source_location import PathResolver
     from zabcheck.reports.ci_formats.suite import Case, Suite
 

@@ -1,6 +1,7 @@
 """Markdown output for CI job summaries. Failures come first; passed and skipped cases are condensed."""
 
 import re
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import EXPORT
@@ -9,8 +10,6 @@ from zabcheck.reports.text.job_log import escape_workflow_commands
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_line, sanitize_text
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.reports.ci_formats.suite import Suite
 
 # An underscore inside a word has no meaning in Markdown, so it is not matched.

@@ -2,6 +2,7 @@
 
 import hashlib
 import re
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,8 +15,6 @@ from zabcheck.reports.json import encode_verbatim
 from zabcheck.reports.text.sanitize import sanitize_line, sanitize_text
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-
     from zabcheck.reports.ci_formats.sarif_fingerprint import LineFingerprints
     from zabcheck.reports.ci_formats.source_location import PathResolver
     from zabcheck.reports.ci_formats.suite import Case, Suite

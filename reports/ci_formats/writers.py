@@ -1,5 +1,6 @@
 """The table of CI file formats, and GitHub annotations."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.ci_formats.junit import render_junit
@@ -10,8 +11,6 @@ from zabcheck.reports.text.job_log import escape_inline_commands
 from zabcheck.reports.text.sanitize import sanitize_text
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.reports.ci_formats.source_location import PathResolver
     from zabcheck.reports.ci_formats.suite import Case, Suite
 

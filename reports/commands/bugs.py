@@ -2,6 +2,7 @@
 
 import shlex
 from collections import Counter
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -16,8 +17,6 @@ from zabcheck.reports.tty.console import VERDICT_STYLES, print_with_prefix, prin
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from rich.console import Console
 
     from zabcheck.conformance.builds.build_result import BugResult, BuildResult

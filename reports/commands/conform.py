@@ -1,5 +1,6 @@
 """Output of ``zabcheck conform``, which replays random model traces on real servers."""
 
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -14,8 +15,6 @@ from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_ver
 from zabcheck.reports.tty.trace import print_trace_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from rich.console import Console
 
     from zabcheck.conformance.result import ConformanceResult

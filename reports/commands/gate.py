@@ -2,6 +2,7 @@
 
 import io
 from collections import Counter
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
@@ -25,8 +26,6 @@ from zabcheck.reports.tty.summary import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from rich.console import Console
 
     from zabcheck.reports.ci_formats.suite import Status

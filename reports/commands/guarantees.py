@@ -1,5 +1,6 @@
 """The labelled lines of a check's result: its guarantees, scopes, bounds and remarks."""
 
+from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -10,8 +11,6 @@ from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
-
     from zabcheck.checker.result import CheckResult, PartResult, PropertyLabels, Remark, ScopeResult
     from zabcheck.reports.text.plan_steps import AnswerLine
 

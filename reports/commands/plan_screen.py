@@ -1,5 +1,6 @@
 """A recovery plan on the terminal, as both ``validate`` and ``check restart`` print it."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from rich.text import Text
@@ -11,8 +12,6 @@ from zabcheck.reports.tty.console import print_with_prefix, print_wrapped
 from zabcheck.reports.tty.summary import Field, print_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from rich.console import Console
 
     from zabcheck.reports.text.plan_steps import StepText

@@ -1,6 +1,7 @@
 """Output of ``zabcheck prove``: one line per proof stage as it finishes, the verdict, and the JSON report."""
 
 from collections import Counter
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -16,8 +17,6 @@ from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_ver
 from zabcheck.traces.results.outcome import GUARANTEE_LABELS, STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from rich.console import Console
 
     from zabcheck.checker.proof.result import (

@@ -3,6 +3,7 @@
 A *blocking set* (a "loss" in `QuorumAnalysis`) is a minimal set of servers whose failure leaves no quorum.
 """
 
+from collections.abc import Iterable
 from itertools import combinations
 from math import comb
 from typing import TYPE_CHECKING, Any
@@ -15,8 +16,6 @@ from zabcheck.reports.tty.console import print_heading, print_inline_list, print
 from zabcheck.reports.tty.summary import Field, Summary, print_fields, print_verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from rich.console import Console
 
     from zabcheck.checker.result import QuorumAnalysis

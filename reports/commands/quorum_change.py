@@ -1,5 +1,6 @@
 """Output of ``zabcheck quorum`` for a membership change: quorum intersection, and which servers must be running."""
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -8,8 +9,6 @@ from zabcheck.reports.commands.quorum import print_quorums, serialize_quorums, s
 from zabcheck.reports.tty.summary import Field, Summary, print_summary
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from rich.console import Console
 
     from zabcheck.checker.result import QuorumAnalysis

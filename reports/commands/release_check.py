@@ -1,5 +1,6 @@
 """The report of ``zabcheck check --release R --quorum FILE``, as text and as JSON."""
 
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
@@ -20,8 +21,6 @@ from zabcheck.reports.tty.summary import Field, Summary, label_warnings
 from zabcheck.traces.results.release_check import NO_ACTION
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from rich.console import Console
 
     from zabcheck.traces.results.release_check import Bug, Exposure, ReleaseCheck, Upgrade

@@ -3,6 +3,7 @@
 The functions take the commands' JSON objects, so that text and JSON have one source.
 """
 
+from collections.abc import Mapping, Sequence
 from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -22,8 +23,6 @@ from zabcheck.traces.results.release_check import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from rich.console import Console
 
     from zabcheck.traces.results.release_check import Bug, Upgrade

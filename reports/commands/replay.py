@@ -1,5 +1,6 @@
 """Output of ``zabcheck replay``: a stored trace replayed on the model and, optionally, on servers."""
 
+from collections.abc import Iterator
 from dataclasses import replace
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Literal
@@ -26,8 +27,6 @@ from zabcheck.reports.tty.trace import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from rich.console import Console
 
     from zabcheck.checker.result import ReplayResult, Verdict

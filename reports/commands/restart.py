@@ -1,6 +1,7 @@
 """The report of ``check restart``: the recovery plan, the disks and the start orders, as text and as JSON."""
 
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -25,8 +26,6 @@ from zabcheck.reports.tty.summary import ROWS, Field, Summary, choose_layout
 from zabcheck.traces.results.restart import DiskKind, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from rich.console import Console
 
     from zabcheck.traces.results.restart import RestartResult, StartOrder

@@ -1,6 +1,7 @@
 """Output of a sweep: one query checked in several scopes, shown as a table."""
 
 from collections import Counter
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -17,8 +18,6 @@ from zabcheck.reports.tty.console import VERDICT_STYLES
 from zabcheck.reports.tty.summary import Field, Summary, label_warnings
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from rich.console import Console
 
     from zabcheck.checker.result import CheckResult

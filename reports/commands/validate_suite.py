@@ -1,5 +1,6 @@
 """Converts the outcome of a validation to a suite of test cases for CI formats."""
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -31,8 +32,6 @@ from zabcheck.traces.results.status import Status as OverallStatus
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome, PropertyOutcome
 

@@ -1,5 +1,6 @@
 """Terminal and JSON output of validating a trace against a model."""
 
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -18,8 +19,6 @@ from zabcheck.traces.results.details.steps import StepRejected
 from zabcheck.traces.results.trace_match import ModelTraceOutcome
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from rich.console import Console
 
     from zabcheck.reports.diagram.page import ReportPage

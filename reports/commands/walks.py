@@ -1,5 +1,6 @@
 """The lines that describe random walks: how many ran, and what they reached."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import SUITE_NAME, abbreviate_names
@@ -7,8 +8,6 @@ from zabcheck.reports.text.humanize import format_count, format_duration
 from zabcheck.reports.tty.summary import Field
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.result import CheckResult
 
 

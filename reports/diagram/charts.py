@@ -1,5 +1,6 @@
 """Statistics and SVG charts of a search. They exclude timings, so they are reproducible."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import accumulate, pairwise
 from textwrap import wrap
@@ -12,8 +13,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.result import CheckResult
 
 # Sizes in pixels.

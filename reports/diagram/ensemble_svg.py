@@ -4,6 +4,7 @@ Every mark has a word or a symbol as well as a color.
 """
 
 import textwrap
+from collections.abc import Iterable, Iterator, Sequence
 from importlib import resources
 from itertools import combinations
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from zabcheck.checker.result import Control, EnsembleView, EntryView, MessageView, ServerView
 
 STYLE = resources.files("zabcheck.reports.diagram").joinpath("ensemble.css").read_text(encoding="utf-8")

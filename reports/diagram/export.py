@@ -3,6 +3,7 @@
 import json
 import re
 import textwrap
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.format_versions import EXPORT
@@ -15,8 +16,6 @@ from zabcheck.reports.text.value_diff import abbreviate
 from zabcheck.traces.event import Recording, Step
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.reports.diagram.data import Arrow, Diagram, Row
     from zabcheck.traces.event import Base
 

@@ -1,5 +1,6 @@
 """Builds the sequence diagram of a recording from the events that are relevant to its findings."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -16,8 +17,6 @@ from zabcheck.reports.tty.timeline import format_event_details, format_event_sou
 from zabcheck.traces import event as event_types
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome

@@ -1,5 +1,6 @@
 """Builds sequence diagrams of model traces: counterexamples, witnesses and scripted scenarios."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.result import format_chosen
@@ -9,8 +10,6 @@ from zabcheck.reports.text.sanitize import sanitize_line, sanitize_name
 from zabcheck.reports.tty.trace import FieldLabels, format_conclusion
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.checker.result import BaselineComparison, Message, ScenarioResult, Step, Trace
 
 

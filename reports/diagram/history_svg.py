@@ -5,6 +5,7 @@ The horizontal axis gives the order of these events, not their times, so that ev
 
 import math
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
@@ -13,8 +14,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.linearization import HistoryCheck, LongestPrefix, RegisterOperation
 
 # Sizes in pixels.

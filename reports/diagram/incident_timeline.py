@@ -1,6 +1,7 @@
 """Draws the incident timeline for the HTML report: one lane per server, with the leaderless intervals across them."""
 
 import math
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.diagram.xml import render_element, render_svg_root, render_text, render_title
@@ -16,8 +17,6 @@ from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, SYMPTOMS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.results.timeline import IncidentTimeline, ServingPeriod
 
 # Sizes in pixels.

@@ -1,7 +1,8 @@
 """The index page of a gate's evidence directory, which lists every check that did not pass."""
 
+from collections.abc import Sequence
 from itertools import groupby
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from markupsafe import Markup
 
@@ -9,9 +10,6 @@ from zabcheck.reports.ci_formats.suite import sanitize_details
 from zabcheck.reports.diagram.page import COPY_SCRIPT, PAGE_STYLE, TEMPLATES, compute_csp_hash
 from zabcheck.reports.text.humanize import format_count
 from zabcheck.reports.text.sanitize import sanitize_line
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 STYLE = (
     PAGE_STYLE

@@ -7,6 +7,7 @@ fit the diagram's width on one line they take two, and only then are they abbrev
 import math
 import re
 from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import accumulate, pairwise
@@ -15,8 +16,6 @@ from typing import TYPE_CHECKING
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from zabcheck.reports.diagram.data import Arrow, Diagram
 
 # Sizes in pixels.

@@ -7,6 +7,7 @@ behaviour, the diagram can be attached to an issue without further explanation.
 
 import re
 import textwrap
+from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import resources
 from typing import TYPE_CHECKING
@@ -30,8 +31,6 @@ from zabcheck.reports.text.sanitize import sanitize_line
 from zabcheck.reports.text.value_diff import abbreviate
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 STYLE = resources.files("zabcheck.reports.diagram").joinpath("lifecycle.css").read_text(encoding="utf-8")

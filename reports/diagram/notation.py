@@ -1,11 +1,10 @@
 """The legend for state values, such as ``⟨1.1=-1⟩``. A page explains only the notation that its values use."""
 
 import re
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.reports.diagram.data import Diagram
 
 # A pattern that detects the notation in "field = value" lines, an example, and its meaning.

@@ -5,15 +5,12 @@ import os
 import re
 import shutil
 import tempfile
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import EVIDENCE_FOLDER, FormatVersionError
 from zabcheck.formats.text import ENCODING
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 # The marker keeps the directory out of commits and identifies it as safe to replace.
 _MARKER_FILE, _MARKER_TEXT = ".gitignore", "# Made by zabcheck, which replaces all of this folder.\n*\n"

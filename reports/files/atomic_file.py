@@ -4,15 +4,12 @@ import errno
 import os
 import stat
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, cast
+from typing import BinaryIO, cast
 
 from zabcheck.atomic_write import create_temporary_file, open_replacement
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
 
 # These may be redirected to a log, so they are appended to and never truncated.
 STANDARD_STREAMS = ("-", "/dev/stdout", "/dev/stderr", "/dev/fd/1", "/dev/fd/2")

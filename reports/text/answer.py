@@ -3,6 +3,7 @@
 The commands of a recovery plan stay apart from the sentences, so that each format can show them whole.
 """
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.incident import format_sentences
@@ -11,8 +12,6 @@ from zabcheck.reports.text.plan_remedies import list_remedy_fields
 from zabcheck.reports.text.status import format_status_headline, list_status_fields
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.reports.text.plan_steps import AnswerLine
     from zabcheck.traces.results.outcome import Outcome
 

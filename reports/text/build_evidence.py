@@ -1,13 +1,12 @@
 """Sentences for the observations that decide whether a ZooKeeper build has a bug."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.builds.result import EvidenceKind
 from zabcheck.reports.text.servers import name_servers
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.conformance.builds.result import Evidence
 
 # Format strings over the fields of `Evidence`. `{s}`, `{has}` and `{is}` agree with the number of servers.

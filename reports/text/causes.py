@@ -1,5 +1,6 @@
 """The causes of disruptions as labelled lines: those of the ongoing ones, and separately the earlier ones."""
 
+from collections.abc import Iterator, Sequence
 from itertools import accumulate, permutations
 from typing import TYPE_CHECKING
 
@@ -13,8 +14,6 @@ from zabcheck.traces.results.disruption import CauseKind, DisruptionScope
 from zabcheck.traces.results.incident import StallKind, format_log_time
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.disruption import Cause, Disruption, Hearing
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.timeline import IncidentTimeline

@@ -1,5 +1,6 @@
 """The errors that servers logged, as clauses."""
 
+from collections.abc import Iterable, Sequence
 from itertools import permutations
 from typing import TYPE_CHECKING
 
@@ -9,8 +10,6 @@ from zabcheck.reports.text.servers import name_server, name_servers
 from zabcheck.traces.results.incident import ErrorCause
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.results.incident import Incident, ReportedError
 
 # The times of different servers are joined if they are this close. Otherwise they may be on different clocks.

@@ -1,5 +1,6 @@
 """Formats the events and findings of a recording as text."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -11,8 +12,6 @@ from zabcheck.traces.results.finding import describe_bug_name, find_consistent_p
 from zabcheck.traces.results.incident import to_datetime
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
 

@@ -1,5 +1,6 @@
 """Labelled lines on how well a recording shows the two guarantees."""
 
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import KEEP_LOGS, format_servers
@@ -10,8 +11,6 @@ from zabcheck.traces.results.outcome import STATEMENT_BY_GUARANTEE
 from zabcheck.traces.results.status import ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.guarantees import (
         ArchiveComparison,
         LeaderChange,

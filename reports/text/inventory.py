@@ -1,6 +1,7 @@
 """The text of an inventory: the facts about each folder, and how to settle a choice for good."""
 
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_servers
@@ -9,8 +10,6 @@ from zabcheck.traces.results.folders import Defect, is_renamed_data_folder, name
 from zabcheck.traces.results.incident import to_datetime
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.folders import Choice, InventoryRow, Paths
     from zabcheck.traces.results.plan import GivenUpFolder, RecoveryPlan
 

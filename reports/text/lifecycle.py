@@ -6,6 +6,7 @@ named only where the change alone would be unclear: for a crash, a lost or recov
 
 import re
 import textwrap
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise, starmap
 from typing import TYPE_CHECKING, NamedTuple
@@ -15,8 +16,6 @@ from zabcheck.model.formatting import join_with_and
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
-
     from zabcheck.checker.result import Lifecycle, LifecycleEvent
 
 # A longer lifecycle has its consecutive minor events merged.

@@ -1,5 +1,6 @@
 """Text for the znodes that ZooKeeper's replay on a snapshot gets wrong."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import join_with_and
@@ -7,8 +8,6 @@ from zabcheck.reports.text.sanitize import quote_spaces, sanitize_name
 from zabcheck.traces.results.recovery import format_releases
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.results.recovery import LoadFaults, Recovery
 
 MAX_PATHS = 3

@@ -1,5 +1,6 @@
 """Labelled lines on lost data: what was lost, and where a copy is."""
 
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -11,8 +12,6 @@ from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.losses import MAX_CHANGED_PATHS, list_lost_writes, list_unproven_losses
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from zabcheck.traces.results.incident import DataLoss, Incident
     from zabcheck.traces.results.losses import LostTransactions, TransactionCopy
     from zabcheck.traces.results.outcome import Outcome

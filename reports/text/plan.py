@@ -1,5 +1,6 @@
 """The text of a recovery plan, apart from its steps: what to find or choose first, and what the steps assume."""
 
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.inventory import describe_choice, list_inventory_fields
@@ -8,8 +9,6 @@ from zabcheck.reports.text.restart import describe_doubts, describe_remedies, li
 from zabcheck.reports.text.sanitize import quote_spaces
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.reports.text.plan_steps import AnswerLine
     from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 

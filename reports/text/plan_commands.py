@@ -4,14 +4,13 @@ import posixpath
 import re
 import shlex
 from collections import defaultdict
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.job_log import escape_line
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.results.plan import Operation, Step
 
 ACCEPTED_EPOCH = "acceptedEpoch"

@@ -1,14 +1,13 @@
 """The lines above a plan's steps on the causes that those steps do not remove, such as full disks."""
 
 from collections import defaultdict
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.advice import format_advice, format_servers
 from zabcheck.traces.results.advice import AdviceKind
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.results.advice import Advice
 
 # The remedies without their usual restart, because only the plan may start a server.

@@ -1,6 +1,7 @@
 """The numbered steps of a recovery plan, each with its commands."""
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.reports.text.advice import format_servers
@@ -17,8 +18,6 @@ from zabcheck.reports.text.plan_commands import (
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.results.plan import Operation, Step
 
 

@@ -1,14 +1,13 @@
 """The labelled lines on probes that got no mode."""
 
 from collections import defaultdict
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.servers import name_servers
 from zabcheck.traces.results.server_reports import ProbeError, ServerMode
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.server_reports import ServerReport, ServerReports
 

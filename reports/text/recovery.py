@@ -1,6 +1,7 @@
 """Text for the predicted recovery of data directories."""
 
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -18,8 +19,6 @@ from zabcheck.traces.results.recovery import StartFailure
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Status
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.results.outcome import Outcome
     from zabcheck.traces.results.recovery import Recovery
     from zabcheck.traces.results.restart import RestartResult

@@ -1,5 +1,6 @@
 """Text for the comparison of data trees and for saved ``srvr``, ``stat`` and ``mntr`` output."""
 
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
@@ -10,8 +11,6 @@ from zabcheck.traces.results.replicas import SkipReason
 from zabcheck.traces.results.server_reports import ServerMode
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.replicas import DigestMismatch, PathDifference, ReplicaComparison
     from zabcheck.traces.results.server_reports import ServerReport, ServerReports
 

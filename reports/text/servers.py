@@ -1,12 +1,11 @@
 """The names of servers in reports. The placeholder id of an anonymous server is never shown."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.model.formatting import join_with_and
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.results.incident import Incident
 
 

@@ -1,5 +1,6 @@
 """The incident timeline as labelled lines."""
 
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.reports.text.humanize import format_count, format_duration, join_with_and
@@ -10,8 +11,6 @@ from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, ROUTINE_SYMPTOMS, SYMPTOMS, Impact, select_symptoms
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from zabcheck.traces.event import SymptomName
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.timeline import (

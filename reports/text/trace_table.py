@@ -4,6 +4,7 @@ Every step belongs to exactly one row. Consecutive minor steps are folded into a
 """
 
 from bisect import bisect_right
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -24,8 +25,6 @@ from zabcheck.reports.text.lifecycle import (
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.checker.result import Lifecycle, LifecycleEvent, Standing, Step
 
 _MAX_TEXT_WIDTH = 60  # beside the columns, which would otherwise be far from their sentences

@@ -6,7 +6,8 @@ functions shorten long text. The console itself escapes control characters and w
 
 import os
 import re
-from typing import TYPE_CHECKING, TextIO
+from collections.abc import Iterable
+from typing import TextIO
 
 from rich.cells import cell_len
 from rich.console import Console
@@ -15,9 +16,6 @@ from rich.text import Text
 
 from zabcheck.reports.text.job_log import escape_workflow_commands
 from zabcheck.reports.text.sanitize import MAX_TEXT_LENGTH, replace_controls, sanitize_line
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 VERDICT_STYLES = {
     **dict.fromkeys(("holds", "reached", "conforms", "proved", "passed", "not reproduced"), "green"),

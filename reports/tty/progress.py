@@ -5,6 +5,7 @@ A reporter is a context manager that is called with each `Progress`. Write error
 
 import sys
 from collections import deque
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Self, TextIO
 
 from rich.text import Text
@@ -23,8 +24,6 @@ from zabcheck.reports.tty.console import create_console
 from zabcheck.reports.tty.size_estimate import estimate_remaining_states
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from rich.console import Console
 
     from zabcheck.checker.result import Progress

@@ -6,12 +6,9 @@ predicts the remaining states to within a factor of about two.
 """
 
 import math
+from collections.abc import Sequence
 from itertools import pairwise
-from typing import TYPE_CHECKING
 lazy from statistics import fmean, linear_regression
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 FIT_WINDOW = 6  # ratios in the fit; enough to smooth out alternating level sizes
 MAX_LOOKAHEAD_LEVELS = 10_000

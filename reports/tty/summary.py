@@ -6,6 +6,7 @@ The order is verdict, details, body, caveats, statistics, and suggested commands
 
 import io
 import re
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,8 +19,6 @@ from zabcheck.reports.text.sanitize import replace_controls
 from zabcheck.reports.tty.console import VERDICT_STYLES, create_console, print_labelled, print_wrapped
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from rich.console import Console
 
 ROWS, COLUMNS = 24, 80  # of the terminal that a summary should fit

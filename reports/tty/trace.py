@@ -1,6 +1,7 @@
 """Prints model traces: the steps with their state changes, and the violated or reached property."""
 
 from collections import Counter
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from rich.text import Text
@@ -14,8 +15,6 @@ from zabcheck.reports.tty.console import print_heading, print_with_prefix, print
 from zabcheck.reports.tty.summary import Summary, print_verdict
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from rich.console import Console
 
     from zabcheck.checker.result import Lifecycle, ScenarioResult, Step, Trace

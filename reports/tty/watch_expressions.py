@@ -7,6 +7,7 @@ model code runs, and an operation whose result the text does not determine is an
 
 import ast
 import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from rich.text import Text
@@ -19,8 +20,6 @@ from zabcheck.reports.tty.console import print_heading, print_with_prefix
 from zabcheck.reports.tty.trace import FieldLabels
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-
     from rich.console import Console
 
     from zabcheck.checker.result import Trace

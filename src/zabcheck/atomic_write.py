@@ -9,6 +9,7 @@ import os
 import re
 import stat
 import tempfile
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -17,7 +18,6 @@ from zabcheck.durable_sync import sync_durably
 
 if TYPE_CHECKING:
     import io
-    from collections.abc import Iterator
 
 _MAX_PREFIX_LENGTH = 60  # at 4 bytes per character, keeps temporary names within NAME_MAX
 

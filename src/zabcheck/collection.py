@@ -15,6 +15,7 @@ import subprocess
 import tarfile
 import tempfile
 import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -26,7 +27,6 @@ from zabcheck.formats.config.java_properties import load_properties
 from zabcheck.formats.config.server_line import parse_server_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
     from typing import BinaryIO
 
 Transport = Literal["ssh", "docker", "kubectl"]

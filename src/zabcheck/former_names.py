@@ -4,11 +4,10 @@ A model that still has a name keeps it, because a user's model may use it for so
 """
 
 import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
-
     Choices = Mapping[str, Collection[str]]  # by option; empty for a number
 
 # Up to release 0.7.0, this option selected an earlier behavior of `zab` and of the models of ZooKeeper.

@@ -12,6 +12,7 @@ import os
 import sys
 import threading
 from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from functools import cached_property, lru_cache
 from importlib.machinery import PathFinder, SourceFileLoader
@@ -29,7 +30,6 @@ from zabcheck.opened_files import describe_path, observe_accesses
 from zabcheck.own_process import is_own_process
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from importlib.machinery import ModuleSpec
 
     from zabcheck.opened_files import Access

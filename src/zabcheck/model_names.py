@@ -8,15 +8,12 @@ import os
 import sys
 import sysconfig
 import warnings
+from collections.abc import Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.native_engine.source_dependencies import parse_imports
 from zabcheck.model import COMPONENTS, MODEL_NAMES
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 CLIENT_PARAMETERS = ("client", "me")
 

@@ -4,6 +4,7 @@ import os
 import stat
 import sys
 import traceback
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -13,7 +14,6 @@ from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.native_engine.persistence.cache import hash_file
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
     from types import FrameType
 
 

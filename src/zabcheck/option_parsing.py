@@ -1,8 +1,9 @@
 """Builds `Options` and `Limits` from named values: parsed command-line arguments, or a pytest fixture's keywords."""
 
 from argparse import ArgumentTypeError
+from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.argument_types import parse_memory
 from zabcheck.checker.dsl.scope import format_flag
@@ -10,9 +11,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.exploration.problem import Limits, Options, count_usable_cpus
 from zabcheck.checker.native_engine.mpi import MpiWorld
 from zabcheck.checker.suggestions import format_suggestion
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
 
 # Options that select properties and configure the search. Omitted ones take the command line's default.
 SEARCH_OPTIONS = (

@@ -1,13 +1,12 @@
 """Checks whether an ensemble can safely change its configuration, by ``reconfig`` or by a rolling restart."""
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.proof.quorum_intersection import analyse_quorum_system
 from zabcheck.reports.commands.quorum_change import QuorumChange
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 

@@ -6,10 +6,10 @@ import os
 import signal
 import threading
 import warnings
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from multiprocessing.connection import Connection
 
 _SIGNALS = signal.SIGINT, signal.SIGTERM

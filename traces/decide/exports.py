@@ -5,6 +5,7 @@ header. If the events would still pass where the recording does not, or a file w
 ``has_doubtful_files``, and the export is at best inconclusive.
 """
 
+from collections.abc import Container, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -12,8 +13,6 @@ from zabcheck.traces.results.guarantees import ArchiveComparison
 from zabcheck.traces.results.status import LOGGED_MISMATCH_KINDS, RECOVERY_PROBLEM_KINDS, Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator
-
     from zabcheck.traces.event import TreeFault, TreeFaultName
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome

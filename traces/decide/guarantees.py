@@ -1,5 +1,6 @@
 """Decides each guarantee of a recording from its leader changes."""
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.traces.rules.disks.disk_consistency import SAME_ZXID, TOTAL_ORDER
 from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY, ONE_LEADER_PER_EPOCH
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.results.guarantees import LeaderChange
     from zabcheck.traces.results.outcome import Outcome
 

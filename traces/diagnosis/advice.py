@@ -9,6 +9,7 @@ stopped server with transactions that the last epoch omits.
 """
 
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -23,8 +24,6 @@ from zabcheck.traces.results.restart import DoubtKind
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, ProblemKind, Status
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.diagnosis.pending_reconfig import PendingReconfig
     from zabcheck.traces.diagnosis.resync import Reset
     from zabcheck.traces.results.advice import OmittedTail

@@ -1,6 +1,7 @@
 """Finds the first znodes that lost transactions changed, by decoding their copies."""
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from operator import itemgetter
 from typing import TYPE_CHECKING
@@ -13,8 +14,6 @@ from zabcheck.traces.results.location import parse_event_location
 from zabcheck.traces.results.losses import MAX_CHANGED_PATHS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.traces.event import Operation
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.incident import DataLoss

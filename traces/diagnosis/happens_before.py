@@ -9,8 +9,9 @@ Each edge also bounds the offset between two clocks, from which `history.clocks`
 """
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
 from functools import cache
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from zabcheck.traces.event import (
     Ballot,
@@ -29,10 +30,6 @@ from zabcheck.traces.event import (
 )
 from zabcheck.traces.history.clocks import UTC_OFFSETS, estimate_offset, propagate_offsets, round_to_zone
 from zabcheck.traces.readers.disks.record_runs import RunGroup
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
 
 # Causes and effects beyond this number are ignored, so only the start of a long recording is used.
 MAX_TRACKED_EVENTS = 200_000

@@ -5,14 +5,13 @@ Whether it does depends on sizes that change with each write, and any serving se
 such gap counts. A server without data always gets a snapshot.
 """
 
+from collections.abc import Collection, Iterator, Mapping
 from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
-
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
 
 

@@ -8,6 +8,7 @@ an ensemble may be restarted if its log and data directory, and those of each jo
 epoch or zxid.
 """
 
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -18,8 +19,6 @@ from zabcheck.traces.results.incident import StallKind
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.outcome import Outcome

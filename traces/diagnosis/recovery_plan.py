@@ -6,6 +6,7 @@ inconclusive if the disks show signs of a loss, or if a start can lose a commit.
 history does not change it, because an ordinary failover leaves such files.
 """
 
+from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
@@ -17,8 +18,6 @@ from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind, RestartR
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.outcome import Outcome

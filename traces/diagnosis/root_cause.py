@@ -5,6 +5,7 @@ violation.
 """
 
 import math
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta, timezone
 from operator import itemgetter
@@ -30,8 +31,6 @@ from zabcheck.traces.results.outcome import GUARANTEES, LOST, RelevantEvent
 from zabcheck.traces.track import is_disk_track, is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
-
     from zabcheck.checker.result import LifecycleEvent
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.recording import OpenRecording

@@ -4,6 +4,7 @@ If a loss is reported or suspected, the server may have the last copy of a commi
 start, after a copy of its data directory.
 """
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -11,8 +12,6 @@ from zabcheck.traces.results.advice import Advice, AdviceKind, OmittedTail
 from zabcheck.traces.results.guarantees import FIRST_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.outcome import Outcome

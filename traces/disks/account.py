@@ -3,6 +3,7 @@
 import sys
 from array import array
 from bisect import bisect_left
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -33,8 +34,6 @@ from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
-
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.real_loads import RealBuild

@@ -1,5 +1,6 @@
 """Compares the trees of two archives. The logs can continue although the snapshots were replaced."""
 
+from collections.abc import Collection, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -9,8 +10,6 @@ from zabcheck.traces.disks.replicas import compare_replicas
 from zabcheck.traces.disks.unlinked import has_other_history
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.earlier_archives import Archive
     from zabcheck.traces.ingest.recording import OpenRecording

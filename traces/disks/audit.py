@@ -3,6 +3,7 @@
 That reads the disks again. Sound servers with digests and with linked logs do not need it.
 """
 
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -14,8 +15,6 @@ from zabcheck.traces.disks.unlinked import list_missed_writes
 from zabcheck.traces.results.replicas import SkipReason
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.disks.replay_plan import Link
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording

@@ -3,6 +3,7 @@
 The purge keeps the newest snapshots that look finished, whether or not they load, and the logs that follow them.
 """
 
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -14,8 +15,6 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, is_in_ranges
 from zabcheck.traces.results.recovery import StartFailure
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.ingest.settings import Settings
     from zabcheck.traces.results.recovery import Recovery

@@ -1,5 +1,6 @@
 """The records of several folders' transaction logs as one sequence."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Self
 
@@ -7,8 +8,6 @@ from zabcheck.formats.zxids import get_counter
 from zabcheck.traces.readers.disks.log_index import LogSegment
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.traces.disks.account import Disk
 
 

@@ -1,5 +1,6 @@
 """Applies `loader` to the files of one data directory. It reads them itself, because events do not carry znodes."""
 
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache, partial, reduce
 from itertools import chain, pairwise
@@ -23,8 +24,6 @@ from zabcheck.traces.readers.disks.replica_tree import AclTable
 from zabcheck.traces.results.recovery import LoadFaults
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.loader import Loader
     from zabcheck.traces.disks.real_loads import RealBuild, RealLoad

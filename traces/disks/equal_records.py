@@ -4,6 +4,7 @@ Copies have equal bytes, with two exceptions. A server with ``digest.enabled=fal
 releases in a DIFF. And only the header of a failed multi counts; see `fingerprint_txn`.
 """
 
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from itertools import combinations, dropwhile
 from typing import TYPE_CHECKING, NamedTuple
@@ -20,8 +21,6 @@ from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.event import Record
     from zabcheck.traces.readers.disks.log_index import LogRun
 

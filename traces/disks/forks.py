@@ -1,5 +1,6 @@
 """Reads and compares the records of disks. After a reset or a restore, one zxid can stand for two transactions."""
 
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import product, starmap
 from operator import itemgetter
@@ -13,8 +14,6 @@ from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, clip_runs
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.formats.transactions import DecodedTxn
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.readers.disks.log_index import LogSegment

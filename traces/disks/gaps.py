@@ -4,6 +4,7 @@ Without digests, a gap that all disks share shows only if one of the next `MAX_C
 znode that the missing ones changed, or creates a sibling of a znode that they created.
 """
 
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
@@ -27,8 +28,6 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Sequence
-
     from zabcheck.formats.transactions import TxnBody
     from zabcheck.traces.disks.account import Disk
 

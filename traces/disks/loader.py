@@ -14,6 +14,7 @@ The prediction omits ZOOKEEPER-3145, in which replaying a ``closeSession`` can l
 """
 
 from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
@@ -39,8 +40,6 @@ from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.recovery import LoadFaults
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-
     from zabcheck.formats.jute import Acl
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.data_dir import SnapshotScan

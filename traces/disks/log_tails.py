@@ -5,6 +5,7 @@ session only after the commit that created it, and a leader without a quorum soo
 """
 
 from collections import deque
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, cast
 
@@ -12,8 +13,6 @@ from zabcheck.formats.transactions import get_type_name
 from zabcheck.traces.readers.disks.record_runs import expand_runs
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.event import Record
     from zabcheck.traces.readers.disks.record_runs import RecordRun
 

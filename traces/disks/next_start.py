@@ -5,6 +5,7 @@ module applies both for the server's build, and finds the files without which th
 """
 
 import re
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial, reduce
@@ -29,8 +30,6 @@ from zabcheck.traces.history.load_failures import PATTERN_BY_START_FAILURE, find
 from zabcheck.traces.results.recovery import LoadFaults, Recovery, StartFailure
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.traces.disks.directory_loads import DirectoryLoads
     from zabcheck.traces.disks.real_loads import RealBuild, RealLoad
     from zabcheck.traces.history.data_directory import DataDirectory

@@ -1,5 +1,6 @@
 """Compares the newest tree with older snapshots. The zxids continue even if every server's tree was replaced."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.traces.readers.disks.log_index import read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording

@@ -1,5 +1,6 @@
 """Builds the tree that one disk should load: its snapshot, with each later transaction applied once, in order."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.zxids import parse_zxid_from_name
@@ -14,8 +15,6 @@ from zabcheck.traces.readers.disks.replica_tree import AclTable, ReplicaTree
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.readers.disks.log_index import LogSegment

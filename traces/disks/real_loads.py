@@ -5,6 +5,7 @@ misplaced files and corrupt files, and what a leader would add or truncate, are 
 or for ``--release``. A stored result, or a test generated from it, does not run the build again.
 """
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -18,7 +19,6 @@ from zabcheck.traces.readers.disks.log_index import read_segments
 from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
     from contextlib import AbstractContextManager
 
     from zabcheck.formats.streams.source import Source

@@ -6,6 +6,7 @@ If a multi creates ``/a`` with ``create``, ``/b`` with ``create2``, and then ``/
 A validation reports the loss while the server runs the older release and keeps an earlier snapshot with all later logs.
 """
 
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -17,8 +18,6 @@ from zabcheck.traces.readers.disks.log_index import PROGRESS_INTERVAL, read_segm
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.traces.readers.disks.log_index import LogSegment
 
 # The releases that apply a type alone, and inside a multi. All releases apply the other types.

@@ -3,6 +3,7 @@
 ZooKeeper applies every record from the first one above the snapshot's zxid, in the order of the log.
 """
 
+from collections.abc import Iterable, Sequence
 from itertools import dropwhile
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,6 @@ from zabcheck.traces.disks.replay_plan import find_segments
 from zabcheck.traces.readers.disks.log_index import clip_runs
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.readers.disks.log_index import LogRun, LogSegment
 
 

@@ -8,6 +8,7 @@ history can then be read from any server's log.
 
 from bisect import bisect_left
 from collections import Counter
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
@@ -17,8 +18,6 @@ from zabcheck.traces.readers.disks.log_index import LogSegment
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogRun
 

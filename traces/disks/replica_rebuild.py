@@ -1,5 +1,6 @@
 """Rebuilds one server's data tree from its snapshot and a replay plan, and verifies ZooKeeper's digests on the way."""
 
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.traces.readers.disks.replica_tree import ReplicaTree
 from zabcheck.traces.results.replicas import DigestMismatch
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.disks.log_index import LogSegment
     from zabcheck.traces.readers.disks.node_blocks import KnownBlocks

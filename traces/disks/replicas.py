@@ -13,6 +13,7 @@ older one takes its place, and the others' records fill a gap in the log. Such a
 This check reads the files itself rather than events, which do not carry znodes.
 """
 
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import chain
@@ -57,8 +58,6 @@ from zabcheck.traces.results.replicas import Replica, ReplicaComparison, Skipped
 from zabcheck.traces.threads import choose_thread_count, map_in_threads
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.replay_plan import Link, ReplayPlan
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree

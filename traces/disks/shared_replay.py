@@ -5,6 +5,7 @@ the two continue on one tree if their trees are equal, and their remaining recor
 keeps its own digest checks, so its result is that of a replay of its own.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import zip_longest
 from typing import TYPE_CHECKING
@@ -15,8 +16,6 @@ from zabcheck.traces.readers.disks.log_index import read_segments
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.readers.disks.log_index import LogSegment
 

@@ -1,16 +1,14 @@
 """Lists the znodes in which rebuilt data trees differ."""
 
 import heapq
+from collections.abc import Callable, Iterator, Mapping
 from itertools import filterfalse
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from zabcheck.formats.data_tree import QUOTA_ROOT, STATS_NODE
 from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 from zabcheck.traces.results.replicas import PathDifference
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
 
 MAX_LISTED_DIFFERENCES = 1000
 # In znodes.

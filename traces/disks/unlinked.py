@@ -4,14 +4,13 @@ Their Stats can show two histories, but never that there is only one.
 """
 
 from collections import Counter
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.data_tree import get_parent_path
 from zabcheck.formats.java_compat import wrap_int32
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.disks.account import Disk
 
 

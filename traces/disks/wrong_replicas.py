@@ -5,6 +5,7 @@ since a leader passes its tree on by SNAP. So each difference needs evidence of 
 """
 
 from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -27,8 +28,6 @@ from zabcheck.traces.readers.disks.replica_tree import unpack_node
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-
     from zabcheck.formats.disk.snapshot import StatPersisted
     from zabcheck.traces.disks.replay_plan import History, Link
     from zabcheck.traces.disks.tree_diff import TreeDiff

@@ -6,6 +6,7 @@ leader loses it, or when the ensemble loses its leader.
 
 import math
 from bisect import bisect_right
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.event import Left, Refused, Standalone
@@ -14,8 +15,6 @@ from zabcheck.traces.history.journal import ContactKind
 from zabcheck.traces.history.server import State
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.traces.disruptions.evidence import ServerEvidence
     from zabcheck.traces.history.server import Period
     from zabcheck.traces.results.timeline import LeaderlessInterval

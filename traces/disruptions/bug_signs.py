@@ -4,6 +4,7 @@ A sign shows only that the error fits a bug which the server's release may have,
 """
 
 import re
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import unpack_zxid
@@ -11,8 +12,6 @@ from zabcheck.traces.event import Activated, Base
 from zabcheck.traces.results.incident import BugSign
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import ReportedError

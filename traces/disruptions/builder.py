@@ -2,6 +2,7 @@
 
 import math
 from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.traces.results.disruption import Cause, CauseKind, Disruption, Dis
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.inventory import ServerInventory
     from zabcheck.traces.results.outcome import Outcome

@@ -2,6 +2,7 @@
 
 import math
 from bisect import bisect_left, bisect_right
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, NamedTuple
@@ -13,8 +14,6 @@ from zabcheck.traces.incidents.timeline import LOOKBACK_SECONDS
 from zabcheck.traces.symptoms import Impact, select_symptoms
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.disruptions.absences import Absence
     from zabcheck.traces.disruptions.evidence import ServerEvidence
     from zabcheck.traces.results.advice import AdviceKind

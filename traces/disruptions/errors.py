@@ -3,6 +3,7 @@
 import math
 import re
 from bisect import bisect_right
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, get_args
 
 from zabcheck.traces.disruptions.absences import NOTICE_SECONDS
@@ -18,8 +19,6 @@ from zabcheck.traces.results.incident import Activity
 from zabcheck.traces.symptoms import CLIENT_SYMPTOMS, CONSEQUENCE_SYMPTOMS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.disruptions.clues import AbsenceEvidence
     from zabcheck.traces.disruptions.evidence import ServerEvidence
     from zabcheck.traces.results.incident import ReportedError

@@ -2,6 +2,7 @@
 
 import math
 from bisect import bisect_left, bisect_right
+from collections.abc import Callable
 from itertools import accumulate
 from typing import TYPE_CHECKING
 
@@ -10,8 +11,6 @@ from zabcheck.traces.history.journal import ContactKey
 from zabcheck.traces.history.server import State
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.history.journal import ContactKind, Journal
     from zabcheck.traces.history.server import Period, ServerHistory
     from zabcheck.traces.results.incident import ReportedError

@@ -6,6 +6,7 @@ that the receiver did not log, while both servers ran, shows a failed link.
 """
 
 import math
+from collections.abc import Sequence
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,8 +19,6 @@ from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.disruption import Hearing
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.disruptions.clues import AbsenceEvidence
     from zabcheck.traces.disruptions.evidence import ServerEvidence
 

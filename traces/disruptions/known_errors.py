@@ -5,6 +5,7 @@ Advice that changes a server needs a case in ``tests/real/test_remedies.py``.
 """
 
 import re
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.history.load_failures import DAMAGED_DATA_PATTERN, PATTERN_BY_START_FAILURE
@@ -14,8 +15,6 @@ from zabcheck.traces.results.incident import ErrorCause
 from zabcheck.traces.symptoms import DISK_ERROR, SYMPTOMS
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.event import SymptomName
     from zabcheck.traces.results.incident import ReportedError
 

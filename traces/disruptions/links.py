@@ -1,6 +1,7 @@
 """Tells the faults of the network apart, given the links on which a server missed notifications."""
 
 import math
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disruptions.absences import NOTICE_SECONDS
@@ -14,8 +15,6 @@ from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.disruption import CauseKind, Hearing
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.disruptions.clues import AbsenceEvidence
     from zabcheck.traces.disruptions.evidence import ServerEvidence
     from zabcheck.traces.results.incident import ReportedError

@@ -1,5 +1,6 @@
 """Finds the remedy for the most important cause of a disruption. `diagnosis.advice` chooses the action."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
@@ -9,8 +10,6 @@ from zabcheck.traces.results.advice import Advice, AdviceKind
 from zabcheck.traces.results.disruption import CauseKind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.disruptions.clues import Clue
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble

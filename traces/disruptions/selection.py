@@ -4,6 +4,7 @@ Different faults can leave the same evidence. A server that restarts behind a fi
 missing ``myid`` like damaged data. If all servers were paused, only one may be named.
 """
 
+from collections.abc import Collection, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disruptions.clues import Weight
@@ -16,8 +17,6 @@ from zabcheck.traces.results.advice import AdviceKind
 from zabcheck.traces.results.disruption import Cause, CauseKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
-
     from zabcheck.traces.disruptions.clues import AbsenceEvidence, Clue
     from zabcheck.traces.results.incident import ReportedError
     from zabcheck.traces.results.timeline import LeaderlessInterval

@@ -5,13 +5,12 @@ offset that contradicts the fewest messages, preferring zero and then the differ
 """
 
 from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import FirstProposal, Notified, SyncReceived, SyncSent
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterable, Sequence
-
     from zabcheck.traces.event import Base
 
 # All time zones differ by multiples of this.

@@ -8,6 +8,7 @@ An ordinary rolling restart does not. A run has lasted long enough after twice t
 within `MIN_RECOVERY_SECONDS` and `MAX_RUN_SECONDS`.
 """
 
+from collections.abc import Mapping, Sequence
 from itertools import pairwise, takewhile
 from typing import TYPE_CHECKING
 
@@ -21,8 +22,6 @@ from zabcheck.traces.history.server import Period, ServerHistory, State
 from zabcheck.traces.results.incident import ErrorCause
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.history.errors import ErrorOccurrences
     from zabcheck.traces.results.inventory import ServerInventory
 

@@ -8,6 +8,7 @@ ZooKeeper skips an empty snapshot silently. Once that file is gone, the server s
 older data directory, unless its log shows that it was killed while it overwrote the file.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import Struct
@@ -40,8 +41,6 @@ from zabcheck.traces.results.location import is_from_text_log
 from zabcheck.traces.symptoms import Impact, select_symptoms
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.event import Base
 
 # ZooKeeper warns about a sync that takes longer.

@@ -1,6 +1,7 @@
 """Identifies and counts the errors in a server's log."""
 
 import re
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.traces.event import (
@@ -27,8 +28,6 @@ from zabcheck.traces.results.incident import (
 from zabcheck.traces.symptoms import SYMPTOMS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.traces.event import Base, SymptomName
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.incident import Activity

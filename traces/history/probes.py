@@ -4,6 +4,7 @@ A probe shows the final state unless the logs have later evidence. An undated pr
 but only a probe that is known to be later outweighs a log that ends in a failure.
 """
 
+from collections.abc import Iterator, Mapping
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -23,8 +24,6 @@ from zabcheck.traces.history.server import Period, State
 from zabcheck.traces.results.server_reports import ProbeError, ServerMode
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.traces.event import RoleName
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.server_reports import ServerReport

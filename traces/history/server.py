@@ -1,5 +1,6 @@
 """The history of one server, and the queries on it. Times are seconds on the server's own clock."""
 
+from collections.abc import Mapping
 from enum import Enum, auto
 from itertools import takewhile
 from typing import TYPE_CHECKING
@@ -28,8 +29,6 @@ from zabcheck.traces.history.disk import DiskState
 from zabcheck.traces.results.server_reports import ServerMode
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.event import RoleName
     from zabcheck.traces.history.errors import ErrorKey, ErrorOccurrences
     from zabcheck.traces.results.server_reports import ServerReport

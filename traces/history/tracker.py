@@ -1,6 +1,7 @@
 """Keeps the history of every server up to date while the events of a recording arrive."""
 
 from collections import defaultdict
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -30,8 +31,6 @@ from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.history.gaps import EvidenceGaps
     from zabcheck.traces.results.inventory import ServerInventory

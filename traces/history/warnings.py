@@ -2,16 +2,12 @@
 
 import re
 from collections import defaultdict, deque
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Alarm, SymptomName, Warned
 from zabcheck.traces.results.timeline import SymptomSummary, WarningBurst
 from zabcheck.traces.symptoms import SYMPTOMS
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
-
 
 SEVERITY_RANK = {symptom: rank for rank, symptom in enumerate(SYMPTOMS)}
 # A burst ends at a longer pause between two lines, or after `MAX_BURST_SECONDS`.

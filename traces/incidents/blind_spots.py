@@ -10,6 +10,7 @@ all begin at a start after the last change, since all servers may have restarted
 rolling restart, only limit the time that a pass covers.
 """
 
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -22,8 +23,6 @@ from zabcheck.traces.results.location import is_from_text_log, parse_event_locat
 from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
-
     from zabcheck.traces.history.server import Period, ServerHistory
     from zabcheck.traces.results.guarantees import LeaderChange
     from zabcheck.traces.results.inventory import ServerInventory

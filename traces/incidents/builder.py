@@ -1,5 +1,6 @@
 """Derives the `Incident` of a recording from the last periods of each server's history."""
 
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -35,8 +36,6 @@ from zabcheck.traces.results.incident import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble

@@ -1,5 +1,6 @@
 """Dates the final state of an ensemble. No evidence shows what its servers did afterwards."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -7,8 +8,6 @@ from zabcheck.traces.history.probes import convert_to_log_time
 from zabcheck.traces.results.incident import EvidenceSource, format_log_time
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.incident import Incident

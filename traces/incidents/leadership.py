@@ -4,6 +4,7 @@ A killed leader's log ends in the same way as a running leader's. A leader is th
 supports it according to the learners' own logs, or to its own where theirs are missing.
 """
 
+from collections.abc import Collection, Mapping
 from itertools import combinations
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -15,8 +16,6 @@ from zabcheck.traces.history.server import State
 from zabcheck.traces.results.incident import SplitBrain
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.inventory import ServerInventory

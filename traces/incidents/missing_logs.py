@@ -9,14 +9,13 @@ the loss by themselves, or the minority must have a record that the next epoch o
 The loss shows only if a snapshot has a transaction. Without the server logs, the new epoch must have one too.
 """
 
+from collections.abc import Mapping
 from math import inf
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory

@@ -5,6 +5,7 @@ lower one was elected by servers that lost their data. The logs need not show th
 """
 
 import re
+from collections.abc import Mapping
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -13,8 +14,6 @@ from zabcheck.traces.event import Hex
 from zabcheck.traces.results.incident import DataLoss, format_log_time
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.incidents.leadership import LeaderGroup
     from zabcheck.traces.membership.members import RecordedEnsemble

@@ -1,6 +1,7 @@
 """Lists the problems of an incident that bear on the status, other than an outage."""
 
 from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import LearnerLost
@@ -20,8 +21,6 @@ from zabcheck.traces.results.incident import UnknownStateReason
 from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.traces.history.journal import Journal
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.incidents.data_loss import DataLossTracker, Fork

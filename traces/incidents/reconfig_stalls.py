@@ -10,6 +10,7 @@ inconclusive until the observer has become a follower, or a data directory or pr
 committed.
 """
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -21,8 +22,6 @@ from zabcheck.traces.membership.members import is_unset
 from zabcheck.traces.results.incident import ReconfigStall, StallKind, UnaccountedServer, UnknownStateReason
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.model.configuration import Configuration
     from zabcheck.traces.event import Notified
     from zabcheck.traces.membership.members import RecordedEnsemble

@@ -6,6 +6,7 @@
 - A start with all transactions is healthy despite a damaged file, usually with a warning.
 """
 
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,8 +17,6 @@ from zabcheck.traces.results.incident import DamagedFile, EvidenceSource
 from zabcheck.traces.results.status import RECOVERY_PROBLEM_KINDS, Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.traces.results.incident import Incident
     from zabcheck.traces.results.inventory import ServerInventory
     from zabcheck.traces.results.recovery import Recovery

@@ -4,6 +4,7 @@ import heapq
 import math
 from bisect import bisect_left
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import zip_longest
 from typing import TYPE_CHECKING
@@ -16,8 +17,6 @@ from zabcheck.traces.incidents.intervals import IntervalFinder, list_state_chang
 from zabcheck.traces.results.timeline import IncidentTimeline, ServerClock, ServingPeriod
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.traces.history.gaps import EvidenceGaps
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.history.warnings import WarningHistory

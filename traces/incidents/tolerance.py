@@ -1,5 +1,6 @@
 """Computes how many further failures a serving ensemble tolerates."""
 
+from collections.abc import Mapping
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -10,8 +11,6 @@ from zabcheck.traces.history.reducer import ELECTION_GRACE_SECONDS
 from zabcheck.traces.incidents.leadership import find_departed_learners, list_joined_learners
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.model.quorums import Group, QuorumVerifier
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.membership.members import RecordedEnsemble

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.format_versions import (
@@ -17,8 +18,6 @@ from zabcheck.formats.text import decode, refuse_wide_text
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.formats.streams.source import Source
 
 DAMAGE_HINT = "copy the archive again, or unpack it and delete this file to read the rest as format 1"

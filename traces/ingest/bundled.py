@@ -1,6 +1,7 @@
 """The example recordings that ship with zabcheck, each a zip archive of one directory with the example's name."""
 
 import os
+from collections.abc import Iterator, Sequence
 from importlib import resources
 from typing import TYPE_CHECKING
 from zipfile import ZipFile
@@ -8,8 +9,6 @@ from zipfile import ZipFile
 from zabcheck.formats.streams.source import source_from_bytes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 ARCHIVES = resources.files("zabcheck") / "recordings"

@@ -1,5 +1,6 @@
 """Reads the configuration files of a recording, and selects the ensemble that they describe."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain, combinations, repeat
 from pathlib import Path
@@ -23,8 +24,6 @@ from zabcheck.traces.results.incident import ConflictKind
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.formats.config.ensemble import EnsembleConfig, PeerAddress
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles

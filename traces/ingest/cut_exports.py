@@ -5,6 +5,7 @@ start may have a client's writes without the disks that keep them, or lack the s
 pass nor a failure.
 """
 
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING
 
@@ -17,8 +18,6 @@ from zabcheck.traces.readers.disks.record_runs import RunGroup
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base
 

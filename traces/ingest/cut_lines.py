@@ -6,6 +6,7 @@ fault, so the log is unusable. A line of a JSON log that exceeds `MAX_LINE_BYTES
 
 import io
 import re
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
@@ -29,8 +30,6 @@ from zabcheck.traces.readers.logs.silent_output import HEADER_PATTERN
 from zabcheck.traces.readers.supervision import report_reading
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.readers.logs.files import ServerLog
 

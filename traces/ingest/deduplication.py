@@ -8,6 +8,7 @@ The status is at best inconclusive if a skipped disk has other transactions or s
 if a skipped client history has other operations.
 """
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -21,8 +22,6 @@ from zabcheck.traces.readers.disks.data_dir import read_data_dir
 from zabcheck.traces.track import Track, is_disk_track, is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles

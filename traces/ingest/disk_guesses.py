@@ -10,6 +10,7 @@ The recording is validated with each combination of layouts, up to `MAX_READINGS
 loss, divergence or violation, unless it shows without the guessed disks.
 """
 
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import islice, product
 from math import prod
@@ -19,8 +20,6 @@ from zabcheck.traces.ingest.disk_images import DiskMatcher, Sign
 from zabcheck.traces.ingest.disk_layout import DiskLayout, Guess
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles
     from zabcheck.traces.ingest.unread_archives import UnreadArchive
 

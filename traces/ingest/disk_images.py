@@ -9,6 +9,7 @@ A linked folder within the recording is read under its real name, so the link's 
 """
 
 from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum, auto
 from itertools import chain
 from pathlib import PurePosixPath
@@ -22,8 +23,6 @@ from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER, co
 from zabcheck.traces.results.folders import is_renamed_data_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.archive_paths import RealFolders
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles

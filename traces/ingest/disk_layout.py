@@ -1,5 +1,6 @@
 """The division of a server's data files into its disk and copies, and the alternatives if that is a guess."""
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from difflib import SequenceMatcher
 from itertools import chain, product
@@ -10,8 +11,6 @@ from zabcheck.formats.disk.epoch_files import EPOCH_FILES
 from zabcheck.traces.results.folders import is_renamed_data_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 LOG, SNAPSHOT, EPOCH = "log", "snapshot", "epoch"

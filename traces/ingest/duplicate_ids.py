@@ -1,6 +1,7 @@
 """Detects servers that share an id, from their ``myid`` files or their logs."""
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, combinations, islice
 from math import inf
 from pathlib import PurePosixPath
@@ -13,8 +14,6 @@ from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, count_shared, m
 from zabcheck.traces.readers.logs.patterns import STARTING_PEER_MESSAGE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.traces.ingest.archive_paths import RealFolders
     from zabcheck.traces.ingest.settings import Settings
     from zabcheck.traces.readers.logs.files import ServerLog

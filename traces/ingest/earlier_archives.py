@@ -3,6 +3,7 @@
 The earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state.
 """
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.traces.ingest.member_inference import infer_members
 from zabcheck.traces.ingest.owners import REPORT_COMMAND_PATTERN, get_dirname
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles

@@ -6,19 +6,17 @@ import re
 import shutil
 import sys
 import zlib
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from tempfile import mkdtemp
-from typing import TYPE_CHECKING, BinaryIO
+from typing import BinaryIO
 
 from zabcheck.formats.disk.epoch_files import MYID
 from zabcheck.formats.streams.source import Source, escape_unprintable, source_from_file, walk_sources
 from zabcheck.traces.ingest.archive_paths import strip_archive_suffix
 from zabcheck.traces.ingest.settings import DATA_FOLDER
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 STANDARD_INPUT = "standard input"
 # (offset, magic bytes, file suffix)

@@ -1,6 +1,7 @@
 """Builds the `ServerInventory` of a recording."""
 
 import re
+from collections.abc import Iterable
 from contextlib import suppress
 from functools import cache
 from itertools import chain
@@ -18,7 +19,6 @@ from zabcheck.traces.results.inventory import EarlierArchive, ServerInventory
 from zabcheck.traces.results.server_reports import ServerMode
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from pathlib import PurePosixPath
 
     from zabcheck.traces.ingest.recording import OpenRecording

@@ -1,5 +1,6 @@
 """Parses the rotated files of one server log as a single event stream."""
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
@@ -8,8 +9,6 @@ from zabcheck.traces.readers.logs.repeats import RepeatFilter
 from zabcheck.traces.readers.logs.rotation import list_missing_before
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.readers.logs.files import ServerLog
     from zabcheck.traces.readers.logs.lines import LogLine

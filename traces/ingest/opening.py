@@ -1,6 +1,7 @@
 """Opens a recording: finds its files, and determines the ensemble's members, its release and each server's disk."""
 
 import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
@@ -44,8 +45,6 @@ from zabcheck.traces.readers.logs.rotation import chain_successive_logs, list_mi
 from zabcheck.traces.readers.logs.scanner import is_slowed_by_missing_hyperscan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.dsl.report_data import Remark
     from zabcheck.formats.config.ensemble import EnsembleConfig

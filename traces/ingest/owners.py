@@ -2,10 +2,7 @@
 
 import re
 from collections import defaultdict
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
+from collections.abc import Iterable
 
 # The number must not be the start of a release (3.4.x), an IP address (10.0.0.1, 10-0-0-1) or a date.
 SERVER_FOLDER_PATTERN = re.compile(

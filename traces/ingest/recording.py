@@ -8,6 +8,7 @@ timestamp, then captures, then disk records merged by zxid. Verdicts do not depe
 """
 
 import heapq
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Any
@@ -46,8 +47,6 @@ from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track, format_log_track, parse_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
-
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.formats.streams.source import Source

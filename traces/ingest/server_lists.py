@@ -10,6 +10,7 @@ with a note. Without that log, server 1 may be forming another quorum, so the st
 advised. If all files agree, their list is usually assumed to be in use.
 """
 
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
@@ -36,8 +37,6 @@ from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.traces.event import Base
     from zabcheck.traces.ingest.discovered_files import DiscoveredFiles

@@ -2,6 +2,7 @@
 
 import posixpath
 import re
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 from operator import eq
@@ -14,8 +15,6 @@ from zabcheck.formats.streams.source import read_whole
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 DATA_FOLDER = "version-2"

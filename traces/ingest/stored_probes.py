@@ -1,15 +1,12 @@
 """Converts probes to and from the form in which the header of an event file stores them."""
 
+from collections.abc import Iterable
 from dataclasses import asdict
-from typing import TYPE_CHECKING
 
 from msgspec import structs
 
 from zabcheck.traces.event import Probe
 from zabcheck.traces.results.server_reports import ProbeError, ServerMode, ServerReport
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 
 def encode_probe(report: ServerReport, at: str = "") -> Probe:

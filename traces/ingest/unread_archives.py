@@ -6,6 +6,7 @@ If it may hold a server's disk, no copy takes the disk's place.
 """
 
 import re
+from collections.abc import Callable, Mapping, Sequence
 from enum import Enum, auto
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, NamedTuple
@@ -17,8 +18,6 @@ from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER
 from zabcheck.traces.ingest.unread_logs import CONTROL_PATTERN, SAMPLE_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 ARCHIVE_NAME_PATTERN = re.compile(MARKS[Kind.ARCHIVE].name)

@@ -7,6 +7,7 @@ part may show a loss. Hidden files do not count, nor do GC and audit logs.
 import math
 import re
 from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import chain
 from typing import TYPE_CHECKING
@@ -27,8 +28,6 @@ from zabcheck.traces.readers.logs.rotation import (
 from zabcheck.traces.readers.logs.silent_output import HEADER_PATTERN, NOTICE_PATTERN, is_silent_output
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.formats.streams.preview import Preview
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.ingest.owners import FolderOwners

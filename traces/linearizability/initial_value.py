@@ -2,14 +2,13 @@
 
 import math
 import shlex
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.linearizability.check import EARLIER_VALUE, check_history
 from zabcheck.traces.results.linearization import RegisterHistory
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.results.linearization import Consistency, HistoryCheck, LongestPrefix
 
 # A longer value is left out of the hint.

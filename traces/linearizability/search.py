@@ -17,13 +17,12 @@ These reductions preserve the furthest frontier that can be reached:
 import math
 from bisect import bisect_left
 from collections import Counter, defaultdict
+from collections.abc import Callable, Container, Iterable, Iterator
 from operator import attrgetter
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator
-
     from zabcheck.traces.results.linearization import RegisterOperation
 
 # States are compared by fingerprint. Among 2^32 states, a collision has a probability of 2^-65.

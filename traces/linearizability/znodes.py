@@ -13,6 +13,7 @@ import json
 import math
 import re
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
@@ -21,8 +22,6 @@ from zabcheck.traces.readers.client_history import is_no_node_error
 from zabcheck.traces.results.linearization import NIL, RegisterHistory, RegisterOperation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.traces.event import Base
 
 WRITES = ("create", "set", "delete")

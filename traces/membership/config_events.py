@@ -1,5 +1,6 @@
 """Converts between the model's `Configuration` values and the fields of events."""
 
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -13,8 +14,6 @@ from zabcheck.traces.event import Configured, Hex, Recording
 from zabcheck.traces.membership.config_history import ConfigHistory
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.membership.members import RecordedEnsemble
 

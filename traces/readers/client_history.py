@@ -7,7 +7,8 @@ See `json_entries` for the other forms of the file.
 
 import json
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterable, Iterator
+from typing import Any
 
 import msgspec
 
@@ -20,9 +21,6 @@ from zabcheck.input_limits import JSON_LINE_LENGTH
 from zabcheck.model.properties import PROPERTIES
 from zabcheck.traces.event import Claim, Hex, Operation, SessionState
 from zabcheck.traces.track import Track
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 # A header record has none of these. It may name the client.
 ENTRY_KEYS = frozenset({"op", "ok", "args", "zxid", "hdr_zxid"})

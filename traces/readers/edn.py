@@ -4,12 +4,10 @@ Tags are ignored.
 """
 
 import re
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 from edn_format import EDNDecodeError, edn_lex, edn_parse
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 DEPTH_CHANGES = dict.fromkeys(("VECTOR_START", "LIST_START", "MAP_START", "SET_START"), 1) | dict.fromkeys(
     ("VECTOR_END", "LIST_END", "MAP_OR_SET_END"), -1

@@ -6,7 +6,8 @@ that led to it. Big integers, tuples, sets and maps are objects with a ``#`` key
 Against a model, Quint's ``Some(x)`` is read as ``x``.
 """
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator
+from typing import Any
 
 import msgspec
 
@@ -16,9 +17,6 @@ from zabcheck.input_limits import ITF_CONTAINERS, ITF_NESTING
 from zabcheck.traces.event import Recording, Step
 from zabcheck.traces.log_entry import EntryKind, LogEntry, Pairs, Rendered, StepLog
 from zabcheck.traces.track import Track
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 # Variables or ``#meta`` fields that may name the transition, in order of preference.
 ACTION_KEYS = ("mbt::actionTaken", "action_taken", "_action", "action", "actionTaken")

@@ -8,7 +8,7 @@ import json
 import math
 import re
 from bisect import bisect_right
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from itertools import islice
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -29,8 +29,6 @@ from zabcheck.traces.readers.jepsen_format import (
 from zabcheck.traces.results.linearization import NIL, RegisterHistory, RegisterOperation
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.formats.streams.source import Source
 
 TYPES = ("invoke", "ok", "fail", "info")

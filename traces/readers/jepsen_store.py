@@ -6,6 +6,7 @@ and no more results than the file that is read.
 
 import re
 from collections import Counter
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -17,8 +18,6 @@ from zabcheck.traces.readers.jepsen_format import LOGGER, STORE_NAME_PATTERN, Je
 from zabcheck.traces.readers.logs.saved_forms import open_as_lines
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.results.linearization import RegisterHistory
 

@@ -1,5 +1,6 @@
 """Converts the disks of a stopped ensemble to the files and the scope of the model ``restart``."""
 
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.model.zookeeper.catalog.versions import FIXED
@@ -15,8 +16,6 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.problem import StoppedEnsemble
 

@@ -16,6 +16,7 @@ Once a quorum has joined a later epoch that omits only a part of the history, dr
 the operator's choice.
 """
 
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_epoch
@@ -23,8 +24,6 @@ from zabcheck.traces.disks.log_tails import suggests_commit
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.ranges import Span

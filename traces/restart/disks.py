@@ -1,5 +1,6 @@
 """The what-if options, which change the disks with which the servers start."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
@@ -9,8 +10,6 @@ from zabcheck.traces.disks.account import Disk, DiskReader
 from zabcheck.traces.results.restart import UNABLE_KINDS, DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 

@@ -4,14 +4,13 @@ An epoch that wrote nothing may have left a sign in an epoch file, a file name, 
 can look like such a sign. If a restore has erased every sign, the plan keeps the transactions that the epoch discarded.
 """
 
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch, select_last_epoch
 from zabcheck.traces.history.server import State
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.ingest.recording import OpenRecording

@@ -1,6 +1,7 @@
 """Finds the host of each server in the ``server.N`` lines, and whether those hosts are pods."""
 
 import re
+from collections.abc import Collection
 from ipaddress import ip_address
 from typing import TYPE_CHECKING
 
@@ -8,8 +9,6 @@ from zabcheck.traces.ingest.config_files import WILDCARD_HOSTS
 from zabcheck.traces.restart.server_lists import list_loaded_configs
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from zabcheck.traces.ingest.recording import OpenRecording
 
 # SET-ORDINAL.SERVICE[.NAMESPACE[.svc...]]. Without "svc", only a service that is named after its set shows a pod.

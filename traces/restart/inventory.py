@@ -2,6 +2,7 @@
 
 import heapq
 from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,8 +18,6 @@ from zabcheck.traces.results.replicas import compute_node_count
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.disks.replica_rebuild import RebuiltTree
     from zabcheck.traces.restart.problem import StoppedEnsemble

@@ -3,6 +3,7 @@
 It knows only the steps, and the folder whose data they must give to every server.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.disks.own_tree import are_trees_different
@@ -11,8 +12,6 @@ from zabcheck.traces.restart.search import select_ranges
 from zabcheck.traces.results.plan import StepKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble
     from zabcheck.traces.results.plan import Procedure

@@ -3,14 +3,13 @@
 Server logs and probes can prevent a plan without a choice, but never allow one.
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.restart.problem import StoppedEnsemble
 

@@ -12,6 +12,7 @@ The records of all logs, sorted by zxid, are the *chain*. The files are one hist
 Add no exception. A harmless failover and a lost disk can leave the same files, so neither may pass.
 """
 
+from collections.abc import Iterator, Sequence
 from itertools import chain as concatenate
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -26,8 +27,6 @@ from zabcheck.traces.restart.ranges import Ranges
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.traces.disks.account import Disk
 

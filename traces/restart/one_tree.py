@@ -1,5 +1,6 @@
 """Verifies that every supplied snapshot leads to the same tree. This is the last condition of `one_history`."""
 
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -12,8 +13,6 @@ from zabcheck.traces.readers.disks.replica_tree import AclTable, unpack_node
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.disks.chain import Chain

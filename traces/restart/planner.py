@@ -6,6 +6,7 @@ suffices, and else by replacing as few disks as possible. Otherwise it has no st
 The planner only proposes steps. No plan leaves this module unless `last_check` accepts it.
 """
 
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from itertools import product
@@ -26,8 +27,6 @@ from zabcheck.traces.results.plan import Loss, Procedure, RecoveryPlan
 from zabcheck.traces.results.restart import DiskKind, Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
-
     from zabcheck.traces.disks.account import Disk
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.restart.problem import RestartProblem, StoppedEnsemble

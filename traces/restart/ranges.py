@@ -6,6 +6,7 @@ of those ends a range, a range behaves like its last transaction, and millions o
 The HTML report of a restart therefore also draws each range as one transaction.
 """
 
+from collections.abc import Iterator, Sequence
 from itertools import groupby, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,8 +18,6 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.traces.disks.replay_plan import History, select_epoch_links
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.disks.account import Disk
 
 

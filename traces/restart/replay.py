@@ -1,6 +1,7 @@
 """Carries out the steps of a plan on the files of a recording, in memory, and reads the resulting disks."""
 
 from collections import defaultdict
+from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache
 from pathlib import PurePosixPath
@@ -15,8 +16,6 @@ from zabcheck.traces.results.plan import StepKind
 from zabcheck.traces.results.restart import DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.restart.problem import StoppedEnsemble
     from zabcheck.traces.results.plan import Operation, Step

@@ -10,6 +10,7 @@ because a real server exits if it cannot truncate its transaction log.
 """
 
 from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations, groupby
 from typing import TYPE_CHECKING
@@ -27,8 +28,6 @@ from zabcheck.traces.results.restart import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
-
     from zabcheck.checker.result import CheckResult
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.presets.restart import Outcome

@@ -5,6 +5,7 @@ The user's zoo.cfg says which list is right, but changes no server: each still l
 A server that stays down, or that has been removed, may keep its own list.
 """
 
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import combinations
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
@@ -20,8 +21,6 @@ from zabcheck.traces.membership.config_events import decode_configuration
 from zabcheck.traces.results.restart import Doubt, DoubtKind
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
     from zabcheck.model.configuration import Configuration
     from zabcheck.model.quorums import QuorumVerifier

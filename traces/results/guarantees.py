@@ -1,5 +1,6 @@
 """The verdicts on the two guarantees at each leader change of a recording."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING, Literal, NamedTuple
@@ -7,8 +8,6 @@ from typing import TYPE_CHECKING, Literal, NamedTuple
 from zabcheck.model.properties import STATEMENT_BY_GUARANTEE
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.event import Hex
 
 GUARANTEES = tuple(STATEMENT_BY_GUARANTEE)

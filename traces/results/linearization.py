@@ -1,12 +1,11 @@
 """A history of operations on registers, and the result of checking it against a consistency model."""
 
 import math
+from collections.abc import Iterable
 from enum import StrEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.traces.results.outcome import Verdict
 
 # The value of a register that was never written, and of a znode that does not exist.

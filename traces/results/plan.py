@@ -1,5 +1,6 @@
 """The steps that bring a stopped ensemble back into service, as plain data."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import combinations
@@ -8,8 +9,6 @@ from typing import TYPE_CHECKING
 from zabcheck.traces.results.restart import FAILOVER_DOUBTS, START_ONLY_DOUBTS, DiskKind
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.results.folders import Choice, InventoryRow
     from zabcheck.traces.results.restart import Doubt, RestartResult
 

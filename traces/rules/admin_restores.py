@@ -4,6 +4,7 @@
 restarts, the new epoch lacks the restored data and every write since the restore.
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Activated, Alarm, ElectionBegan, Started, SyncReceived
@@ -11,8 +12,6 @@ from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule
 

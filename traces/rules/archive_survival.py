@@ -6,6 +6,7 @@ data trees agree. They are lost if the later history or tree contradicts the arc
 before its oldest remaining snapshot.
 """
 
+from collections.abc import Mapping, Sequence
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.traces.event import Hex
 from zabcheck.traces.results.guarantees import ArchiveComparison
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.results.inventory import EarlierArchive
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory
     from zabcheck.traces.rules.epoch_order import EpochOrder

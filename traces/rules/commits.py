@@ -6,6 +6,7 @@ server applied it. A commit implies those before it in its epoch, so the last on
 Replies, COMMITs and established initial histories state commits directly. Other commits follow from `Observations`.
 """
 
+from collections.abc import Iterable, Iterator
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -23,8 +24,6 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.observations import Proof
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.traces.event import Activated, Base
     from zabcheck.traces.history.disk import Replacement
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext

@@ -1,14 +1,13 @@
 """Leader-learner connections in a packet capture, and the groups of packet types sent on them."""
 
 from collections import OrderedDict
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.results.details.packets import ConnectionEnds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.event import Sent
 
 LEARNER_INFO_TYPES = frozenset({"FOLLOWERINFO", "OBSERVERINFO"})

@@ -5,6 +5,7 @@ data directory each show a current epoch together with a transaction that the se
 of an epoch that it leads, and the end of a DIFF or SNAP after which it serves.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -30,8 +31,6 @@ from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
 from zabcheck.traces.track import is_disk_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base, Record, Snapshot
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule

@@ -17,6 +17,7 @@ A loss goes unnoticed if the evidence of the commit is gone:
   epoch remains.
 """
 
+from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -39,8 +40,6 @@ from zabcheck.traces.rules.observations import Observations
 from zabcheck.traces.rules.replaced_disks import ReplacedDisks
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import ValidationContext

@@ -7,6 +7,7 @@ ensemble has one. Only clocks can order the epochs of two numberings, but they n
 
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from math import inf
@@ -40,8 +41,6 @@ from zabcheck.traces.rules.initial_histories import (
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.history.disk import Replacement
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext

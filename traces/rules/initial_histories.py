@@ -7,6 +7,7 @@ epochs before it.
 
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
 from operator import attrgetter
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -16,8 +17,6 @@ from zabcheck.traces.event import Activated, Hex
 from zabcheck.traces.results.details.doubts import EpochWithoutRecord, UncoveredLogStart
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.results.details.doubts import Doubt

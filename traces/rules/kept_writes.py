@@ -17,6 +17,7 @@ the status is diverged, but ``UncommittedDiscarded`` stays undecided. No bug is 
 lost, and only ``trunc-after-snap`` if such a loss is suspected.
 """
 
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -29,8 +30,6 @@ from zabcheck.traces.rules.durability import COMMIT_DURABILITY
 from zabcheck.traces.rules.logs.epochs import DISCARDED_STAYS_DISCARDED
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.history.data_directory import DataDirectory
     from zabcheck.traces.results.finding import Finding

@@ -9,6 +9,7 @@ vendor has fixed.
 
 import re
 from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -22,8 +23,6 @@ from zabcheck.traces.results.details.anomalies import AckBeforeNewleader
 from zabcheck.traces.symptoms import SYMPTOMS, Impact
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.results.finding import Anomaly, Finding
     from zabcheck.traces.results.incident import Incident

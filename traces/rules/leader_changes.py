@@ -9,6 +9,7 @@ replacement is invisible once the server has opened another transaction log.
 """
 
 from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from itertools import chain, pairwise
 from math import inf
@@ -35,8 +36,6 @@ from zabcheck.traces.rules.witnesses import Witnesses
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.traces.event import Base, Notified, Record
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.finding import Finding

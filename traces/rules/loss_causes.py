@@ -1,5 +1,6 @@
 """Attributes a lost commit to the known bug, or to the TRUNC, that best explains it."""
 
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -13,8 +14,6 @@ from zabcheck.traces.rules.logs.epochs import ACK_DURABILITY
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.known_bugs import KnownBugs

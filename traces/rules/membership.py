@@ -4,6 +4,7 @@ The validator then checks the recording against that `ConfigHistory`. If a confi
 alone, elections and activations stay unchecked, and other findings that depend on the members become inconclusive.
 """
 
+from collections.abc import Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -29,8 +30,6 @@ from zabcheck.traces.rules.logs.transactions import COMMIT_SUPPORT
 from zabcheck.traces.rules.packets.leader_epochs import EPOCH_SUPPORT
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.membership.config_history import ConfigHistory
     from zabcheck.traces.results.finding import Finding

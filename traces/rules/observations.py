@@ -7,6 +7,7 @@ text log, which does not show whether it counted the learner's ACK and committed
 """
 
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 from enum import IntEnum, auto
 from functools import cached_property
 from math import inf
@@ -34,8 +35,6 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base, Record, Snapshot
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule, DiskHistory

@@ -4,6 +4,7 @@ Such a *tail* is normally uncommitted, and the server drops it when it joins. Bu
 since started from an empty disk, that voter may have acknowledged it. The tail is then the last copy of a commit.
 """
 
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import get_counter, get_epoch
@@ -14,8 +15,6 @@ from zabcheck.traces.results.losses import find_last_run
 from zabcheck.traces.results.status import Problem, ProblemKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.traces.history.server import ServerHistory
     from zabcheck.traces.results.guarantees import LeaderChange
     from zabcheck.traces.rules.disks.disk_consistency import DiskHistory

@@ -4,10 +4,8 @@ Such a graph can have quadratically many edges, so they are never listed. Each s
 """
 
 from collections import defaultdict, deque
-from typing import TYPE_CHECKING, NamedTuple
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 
 class Prefix(NamedTuple):

@@ -28,6 +28,7 @@ other evidence can reveal them.
 
 from bisect import bisect_left, bisect_right, insort
 from collections import Counter, defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import pairwise, zip_longest
@@ -55,8 +56,6 @@ from zabcheck.traces.membership.members import UNSET, is_unset
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
     from zabcheck.traces.rules.disks.disk_consistency import DiskConsistencyRule

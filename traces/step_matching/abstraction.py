@@ -11,6 +11,7 @@ not share or move a mutable object between fields.
 """
 
 from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from inspect import currentframe
 from itertools import takewhile
@@ -31,8 +32,6 @@ from zabcheck.traces.step_matching.large_sets import join_leaves
 from zabcheck.traces.step_matching.search import POLL_INTERVAL
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import State
     from zabcheck.checker.evaluation.state_schema import StateSchema

@@ -5,6 +5,7 @@ The log is validated with the documented or likelier meaning first. If another m
 the same verdict, the result is inconclusive.
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.traces.step_matching.binding import ARGUMENT_HINT
@@ -14,8 +15,6 @@ from zabcheck.traces.step_matching.other_times import iter_time_keys
 from zabcheck.traces.step_matching.vector_clocks import CLOCK_KEY
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.step_matching.log_validation import LogValidation
 
 

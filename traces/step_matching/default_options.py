@@ -7,6 +7,7 @@ option that only changes the effect of a step, or a property, excuses nothing.
 """
 
 import time
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -19,7 +20,6 @@ from zabcheck.traces.step_matching.log_validation import LogValidation, suppress
 from zabcheck.traces.step_matching.option_guards import GuardProbe, change_options
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
     from dataclasses import Field
 
     from zabcheck.checker.dsl.model import Instance

@@ -4,6 +4,7 @@ In a mask, such a field has a range of bits. An operation on one key has one of 
 Keys may share a bit, which only makes more steps dependent.
 """
 
+from collections.abc import Callable
 from functools import reduce
 from itertools import accumulate
 from operator import or_
@@ -12,8 +13,6 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.checker.evaluation.memoized import Footprint, InstanceEffects, MemoizedEvaluator
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.checker.evaluation.read_tracking import StateIds

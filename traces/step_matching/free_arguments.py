@@ -10,21 +10,18 @@ the log must have the member's value, not its name.
 
 import math
 from annotationlib import Format, get_annotations
-from collections.abc import Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import EnumType
 from functools import cached_property, partial
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, get_type_hints
+from typing import Any, get_type_hints
 
 import msgspec
 
 from zabcheck.checker.dsl.values import Id, encode_canonical, explain_invalid_value
 from zabcheck.traces.log_entry import Pairs
 from zabcheck.traces.step_matching.json_values import format_value, matches
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 # Comparing and rendering a value take several stack frames per level.
 MAX_DEPTH = 64

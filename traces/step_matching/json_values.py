@@ -7,15 +7,12 @@ or a set, and an object a record or a dict. A record may omit fields; a tuple, s
 import dataclasses
 import json
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Collection, Iterator, Mapping
 from enum import Enum
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from zabcheck.checker.dsl.values import Id, render, render_repr
 from zabcheck.traces.log_entry import Pairs, Rendered
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
 
 # The key of an object that may name the record's class.
 TYPE_KEY = "type"

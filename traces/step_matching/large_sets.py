@@ -6,6 +6,7 @@ only by the next write of a member; until then, the same set has two forms, whic
 """
 
 import sys
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.dsl.dict_of import DictOf, _put, _put_field, _remove
@@ -14,8 +15,6 @@ from zabcheck.checker.dsl.values import render
 from zabcheck.checker.evaluation.state_schema import StateSchema
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.dsl.primitives import StateAccessor
 
 MAX_LEAF_SIZE = 16

@@ -8,6 +8,7 @@ does not allow. State constraints only bound an exhaustive search, so they do no
 import dataclasses
 import math
 import time
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -33,8 +34,6 @@ from zabcheck.traces.step_matching.partial_order import PartialOrderSearch
 from zabcheck.traces.step_matching.search import POLL_INTERVAL, DovetailingSearch
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
-
     from zabcheck.checker.exploration.query import Query
     from zabcheck.traces.log_entry import MatchOptions, StepLog
     from zabcheck.traces.step_matching.binding import BoundEntry

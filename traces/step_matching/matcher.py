@@ -1,5 +1,6 @@
 """Compares one entry of a trace with the steps that a model enables in one state."""
 
+from collections.abc import Iterator, Sequence
 from traceback import walk_tb
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -12,8 +13,6 @@ from zabcheck.traces.step_matching.footprints import KeyedEvaluator
 from zabcheck.traces.step_matching.json_values import matches
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.checker.evaluation.read_tracking import StateIds

@@ -1,5 +1,6 @@
 """Adds the line of the log, and the run that matched so far, to an exception in the model."""
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -13,8 +14,6 @@ from zabcheck.checker.exploration.watchdog import run_within_limits
 from zabcheck.traces.step_matching.large_sets import TrieSchema
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.checker.dsl.declarations import Declaration
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.result import ErrorTrace

@@ -1,6 +1,6 @@
 """Finds values of options with which the guards of a refused step hold in the same state."""
 
-from collections.abc import Sized
+from collections.abc import Sequence, Sized
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -11,7 +11,6 @@ from zabcheck.traces.step_matching.large_sets import TrieSchema
 from zabcheck.traces.step_matching.matcher import StepRunner
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
     from dataclasses import Field
 
     from zabcheck.checker.dsl.model import Instance

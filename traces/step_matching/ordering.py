@@ -13,6 +13,7 @@ number of unlogged steps.
 import heapq
 import math
 import re
+from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from decimal import Decimal
 from enum import Enum, auto
@@ -27,8 +28,6 @@ from zabcheck.traces.step_matching.json_values import format_logged
 from zabcheck.traces.step_matching.vector_clocks import CLOCK_KEY, order_by_clocks, salvage_pasts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.traces.log_entry import LogEntry
     from zabcheck.traces.step_matching.binding import BoundEntry

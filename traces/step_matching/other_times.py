@@ -7,6 +7,7 @@ values cannot be read, that remains unknown.
 
 import re
 from collections import defaultdict
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from decimal import Decimal
 from itertools import pairwise
@@ -16,8 +17,6 @@ from zabcheck.traces.step_matching.ordering import convert_time
 from zabcheck.traces.step_matching.vector_clocks import AMBIGUOUS_CLOCK_KEYS, CLOCK_KEY
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterator, Sequence
-
     from zabcheck.traces.step_matching.binding import BoundEntry
     from zabcheck.traces.step_matching.ordering import EntryOrder
 

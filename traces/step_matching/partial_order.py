@@ -17,6 +17,7 @@ The reduction is sound, meaning that it finds a matching run if one exists, unde
 """
 
 import random
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -24,8 +25,6 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.traces.step_matching.search import TraceSearch
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.evaluation.read_tracking import StateIds
     from zabcheck.traces.step_matching.matcher import LogMatcher, Node
     from zabcheck.traces.step_matching.ordering import Cut, EntryOrder

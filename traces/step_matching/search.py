@@ -7,6 +7,7 @@ the limits and the result of a search, and a subclass chooses the order in which
 import heapq
 import math
 from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import count
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.traces.step_matching.matcher import Node
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import PathStep
     from zabcheck.checker.evaluation.read_tracking import StateIds

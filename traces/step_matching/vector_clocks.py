@@ -15,6 +15,7 @@ they do not advance, the trace is validated with and without them, and is inconc
 
 import json
 import re
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import accumulate, pairwise
 from operator import getitem, le
@@ -25,7 +26,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.traces.step_matching.json_values import format_logged
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
     from decimal import Decimal
 
     from zabcheck.traces.step_matching.binding import BoundEntry

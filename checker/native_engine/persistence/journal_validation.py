@@ -3,6 +3,7 @@
 The core checks the indexes that it is given. This module covers the records and the sizes that the core does not see.
 """
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import TableMismatchError
@@ -11,8 +12,6 @@ from zabcheck.checker.native_engine.state_layout import Layout
 from zabcheck.checker.native_engine.table_builder import TRUE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.checker.native_engine.table_builder import TableBuilder
 
 # The core visits every option of a choice. Each option has a record, unless a change of the layout has dropped it.

@@ -8,17 +8,15 @@ import dataclasses
 import hashlib
 import re
 import sys
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from functools import cached_property, partial
 from types import BuiltinFunctionType, CodeType, FunctionType, MappingProxyType, MethodType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.checker.dsl.process import Process
 from zabcheck.checker.dsl.values import ATOMIC_TYPES
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 LITERALS = ATOMIC_TYPES | {float, range, slice, re.Pattern, type(...)}
 # Class attributes that Python generates, and that hold no behavior of the model.

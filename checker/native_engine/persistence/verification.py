@@ -10,6 +10,7 @@ function names nor the order of reads matter.
 """
 
 from collections import defaultdict
+from collections.abc import Iterator
 from functools import cache
 from typing import TYPE_CHECKING
 
@@ -20,8 +21,6 @@ from zabcheck.checker.errors import CheckerError, StaleCheckpointError, TableMis
 from zabcheck.checker.native_engine.table_builder import BOUND, FALSE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.native_engine.persistence.tables import Journal
     from zabcheck.checker.native_engine.table_builder import Path, TableBuilder, Write
 

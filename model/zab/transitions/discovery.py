@@ -1,5 +1,6 @@
 """Phase 1, discovery: a prospective leader agrees on a new epoch with a quorum and collects its histories."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
@@ -12,8 +13,6 @@ from zabcheck.model.zab.state import Phase, Proposal, Reported, Role
 from zabcheck.model.zab.transitions.faults import change_history, disconnect_follower
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.checker import Id
     from zabcheck.model.zab.state import State
 

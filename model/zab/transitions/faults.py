@@ -3,6 +3,7 @@
 There is no separate crash transition: a crashed server is one that restarts and takes no further step.
 """
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import narrate, require
@@ -14,8 +15,6 @@ from zabcheck.model.zab.scope import model, ordered_pair, server
 from zabcheck.model.zab.state import Phase, Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker import Id
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zab.state import Server, State

@@ -1,9 +1,10 @@
 """The row types of the bug catalog: known bugs and mutants."""
 
 from collections import Counter
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.model.formatting import format_count, join_with_and
 from zabcheck.model.zookeeper.catalog.versions import (
@@ -16,9 +17,6 @@ from zabcheck.model.zookeeper.catalog.versions import (
     list_upgrade_targets,
     version_key,
 )
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 MAX_LISTED_RELEASES = 4  # more would not fit on a line of a result
 JIRA_URL = "https://issues.apache.org/jira/browse/"

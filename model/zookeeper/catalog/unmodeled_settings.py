@@ -1,11 +1,9 @@
 """The settings of ZooKeeper that the model does not cover, with the guarantee that each can break."""
 
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Mapping
+from typing import NamedTuple
 
 from zabcheck.model.properties import GUARANTEE_LABELS
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 
 class UnmodeledSetting(NamedTuple):

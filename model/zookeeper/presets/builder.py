@@ -1,5 +1,6 @@
 """Creates presets of the model `zookeeper` in which every bug and mutant is still caught."""
 
+from collections.abc import Mapping
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 
@@ -7,8 +8,6 @@ from zabcheck.model.zookeeper import model
 from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.checker import Model
 
 

@@ -6,6 +6,7 @@ Each vote-by-vote run then has a counterpart with the same logs, epochs and comm
 Liveness does not.
 """
 
+from collections.abc import Collection
 from dataclasses import fields, replace
 from typing import TYPE_CHECKING
 
@@ -16,8 +17,6 @@ from zabcheck.model.zookeeper.presets import failover, voter
 from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from zabcheck.checker import Model
     from zabcheck.model.zookeeper.presets.failover import FailoverScope
 

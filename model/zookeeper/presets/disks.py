@@ -7,6 +7,7 @@ The directories may be unreachable, so the preset accepts no real release, and `
 only.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -27,8 +28,6 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.transitions import faults
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.dsl.model import ViolationContext
 
 AHEAD, LAGGING, COMPLETE = 1, 2, 3

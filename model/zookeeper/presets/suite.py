@@ -10,6 +10,7 @@ Some scopes check only safety, such as those with four servers, with the abstrac
 with a membership change must also reach ``Reconfigured``.
 """
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -24,8 +25,6 @@ from zabcheck.model.zookeeper.random_options import NOT_VARIED, ROLLING_GAP
 from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.checker import Model
 
 # Few scopes check this guarantee, so a pass says how many do.

@@ -15,6 +15,7 @@ Two reductions keep the search small:
 - A server forgets the recorded votes that cannot count toward its current vote (`_forget_votes`).
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from itertools import product
 from typing import TYPE_CHECKING
@@ -34,8 +35,6 @@ from zabcheck.model.zookeeper.state.vote_history import can_support, is_eligible
 from zabcheck.model.zookeeper.transitions.election_narration import describe_election_state
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.model.broadcast_properties import Verdict
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Packet

@@ -3,6 +3,7 @@
 ``peer_zxid`` is the learner's last zxid, and ``window`` is the leader's in-memory ``committedLog``.
 """
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import takewhile
 from typing import TYPE_CHECKING
@@ -12,8 +13,6 @@ from zabcheck.model.transaction import ZERO_ZXID, Zxid
 from zabcheck.model.zookeeper.state.messages import Commit, Diff, Proposal, Snap, Trunc
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.model.zookeeper.state.log import History, Stored

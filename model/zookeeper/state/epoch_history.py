@@ -4,14 +4,13 @@ In a correct run, each epoch starts with the part of the latest initial history 
 epoch of its leader. Only the exceptions are recorded, so a correct run gets no further states.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.broadcast_properties import find_missing
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.model.broadcast_properties import Txns
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.state.log import Log

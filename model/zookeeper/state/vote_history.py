@@ -8,14 +8,13 @@ histories do not constrain the outcome. The interface is therefore stated over a
 no other. Both call `is_eligible`.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from zabcheck.checker import Cell
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.model.transaction import Zxid
     from zabcheck.model.zookeeper.scope import Scope
     from zabcheck.model.zookeeper.state.messages import Vote

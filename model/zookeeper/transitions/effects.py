@@ -4,6 +4,7 @@ Descriptions are built from this comparison, so they stay true for every release
 """
 
 from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.dsl.primitives import narrate_change
@@ -13,8 +14,6 @@ from zabcheck.model.zookeeper.state.messages import Ack, Role
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
-
     from zabcheck.model.transaction import Txn
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import End, Packet

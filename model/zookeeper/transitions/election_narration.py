@@ -1,5 +1,6 @@
 """Descriptions of election steps, including why a vote is kept or adopted."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -8,8 +9,6 @@ from zabcheck.model.zookeeper.protocol import election
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.model.zookeeper.state.messages import Notification, Vote
     from zabcheck.model.zookeeper.state.server import Server
     from zabcheck.model.zookeeper.transitions.effects import Effect

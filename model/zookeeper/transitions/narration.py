@@ -3,6 +3,7 @@
 Each function takes the `Effect` of a step that has just run, so that the description states the outcome.
 """
 
+from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
@@ -28,8 +29,6 @@ from zabcheck.model.zookeeper.state.server import Phase, Stage
 from zabcheck.model.zookeeper.transitions.effects import list_unwritten, subtract
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.model.configuration import Change
     from zabcheck.model.zookeeper.state.messages import End, Packet
     from zabcheck.model.zookeeper.state.server import Server

@@ -1,5 +1,6 @@
 """``--quorum FILE``: builds a query with the voters, observers and quorums of a ``zoo.cfg``."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -11,8 +12,6 @@ from zabcheck.model.zookeeper.catalog.unmodeled_settings import find_unmodeled_s
 from zabcheck.reports.commands.quorum import describe_quorum_rule
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.checker.dsl.model import Model
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.checker.exploration.query import Query

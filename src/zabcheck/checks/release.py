@@ -1,6 +1,7 @@
 """``check --release R --quorum FILE``: the known bugs of a release that apply to one ensemble."""
 
 import time
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -31,8 +32,6 @@ from zabcheck.model.zookeeper.catalog.versions import FIXED, NEWEST_RELEASE, is_
 from zabcheck.traces.results.release_check import Exposure, ReleaseCheck
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
-
     from zabcheck.checker.exploration.problem import Options
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult

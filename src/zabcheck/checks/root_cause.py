@@ -6,6 +6,7 @@ models can differ in harmless ways, so in them a disabled step takes precedence,
 """
 
 import dataclasses
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.builder import explain_trace
@@ -17,8 +18,6 @@ from zabcheck.checker.exploration.watchdog import RESULT_GRACE, run_within_limit
 from zabcheck.checker.result import Lifecycle, append_remarks, warn_of_explanation_errors
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.proof.result import RefinementViolation

@@ -9,6 +9,7 @@ main process, which has all the memory and reports errors as usual.
 
 import io
 import signal
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -29,7 +30,6 @@ from zabcheck.own_process import can_fork
 from zabcheck.worker import Worker, unblock_signals
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
     from multiprocessing.connection import Connection
 
     from zabcheck.checker.exploration.problem import Options

@@ -3,6 +3,7 @@
 A schedule names its faults and elections. The model supplies the steps between them, in which releases differ.
 """
 
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -15,8 +16,6 @@ from zabcheck.model.zookeeper.starts import list_starts
 from zabcheck.model.zookeeper.transitions.interruptions import DURING_FIRST_WRITE
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
-
     from zabcheck.model.quorums import QuorumVerifier
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.model.zookeeper.ensemble import State

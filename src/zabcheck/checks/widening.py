@@ -7,6 +7,7 @@ servers, and both must lose the write, so ``trunc-of-committed`` needs two serve
 """
 
 import time
+from collections.abc import Callable, Iterator
 from dataclasses import fields, replace
 from functools import cache, partial
 from pathlib import Path
@@ -34,8 +35,6 @@ from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES, list_rel
 from zabcheck.model.zookeeper.catalog.versions import resolve_release
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult, Trace
     from zabcheck.checks.widened_schedules import Quorums, Run

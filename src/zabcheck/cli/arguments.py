@@ -8,6 +8,7 @@ import argparse
 import re
 import shlex
 import textwrap
+from collections.abc import Callable, Iterable, Sequence
 from copy import copy
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -26,8 +27,6 @@ from zabcheck.option_parsing import REPORTING_OPTIONS
 lazy from zabcheck.checks.search import accepts_zoo_cfg
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from _typeshed import SupportsWrite
 
     from zabcheck.checker.dsl.model import Model

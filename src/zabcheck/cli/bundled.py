@@ -1,12 +1,9 @@
 """Tells the user when a command reads a bundled example in place of a missing path."""
 
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
 
 from zabcheck.cli.exit_status import print_stderr
 lazy from zabcheck.traces.ingest.bundled import refers_to_bundled
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 
 def announce_bundled(paths: Sequence[str]) -> None:

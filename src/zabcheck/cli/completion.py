@@ -4,8 +4,9 @@ The script embeds every name, so completing a word starts no Python process.
 """
 
 import argparse
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import shtab
 
@@ -22,9 +23,6 @@ lazy from zabcheck.model.abstract import MUTANTS
 lazy from zabcheck.model.zookeeper.catalog.bugs import BUGS
 lazy from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 lazy from zabcheck.model.zookeeper.scenarios import SCENARIOS
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping, Sequence
 
 SHELLS = ("bash", "zsh", "fish")
 

@@ -1,5 +1,6 @@
 """``zabcheck demo``: run a bundled example, which is a recording, a known bug or a scripted scenario."""
 
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -30,7 +31,6 @@ lazy from zabcheck.traces.ingest.bundled import load_bundled_files
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Collection, Sequence
 
     from rich.console import Console
 

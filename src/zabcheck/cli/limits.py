@@ -4,6 +4,7 @@ A phase that has a partial result reports it. Any other phase ends the command w
 """
 
 import argparse
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import wraps
 from typing import TYPE_CHECKING, NoReturn
@@ -19,8 +20,6 @@ from zabcheck.checker.exploration.watchdog import (
 from zabcheck.cli.exit_status import CommandStopped, print_stderr
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.diagnostics import StopReason
 
 

@@ -19,6 +19,7 @@ A pipe or a device is always written. `classify_file` decides which empty and pl
 """
 
 import os
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import combinations
 from pathlib import Path
@@ -32,8 +33,6 @@ from zabcheck.reports.files.atomic_directory import OutputDirectory
 from zabcheck.reports.files.atomic_file import STANDARD_STREAMS, OutputFile
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.cli.paths import CommandPaths
 
 # Files in an evidence folder that are not reports, but are removed with it.

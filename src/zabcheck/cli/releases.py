@@ -1,5 +1,6 @@
 """``zabcheck bugs`` and ``zabcheck releases``, which present the catalog of known ZooKeeper bugs."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
@@ -20,8 +21,6 @@ lazy from zabcheck.model.zookeeper.catalog.versions import NEWEST_RELEASE, resol
 lazy from zabcheck.reports.commands import releases as report
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.model.zookeeper.catalog.bugs import Bug
 
 CATALOG_LIMIT = "The catalog covers selected bugs in election, replication, recovery and reconfiguration."

@@ -8,6 +8,7 @@ No file may be touched before `overwrite.require_safe_outputs` has accepted the 
 
 import os
 import re
+from collections.abc import Container, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -23,8 +24,6 @@ lazy from zabcheck.reports.ci_formats.writers import RENDERERS, render_github_an
 lazy from zabcheck.reports.json import encode_with_versions
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Sequence
-
     from zabcheck.reports.ci_formats.suite import Status as Verdict
 
 # Options whose report format can represent an error.

@@ -1,5 +1,6 @@
 """The output options of the commands, and the writer that produces terminal text, JSON, CI reports and diagrams."""
 
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
@@ -34,7 +35,6 @@ lazy from zabcheck.traces import jsonl
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from rich.console import Console
 

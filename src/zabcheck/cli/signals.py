@@ -10,19 +10,16 @@ SIGTERM is handled like SIGINT so that an external timeout still yields the part
 import os
 import signal
 import threading
+from collections.abc import Callable
 from contextlib import suppress
 from os import _exit  # these three by name, because checks of kazoo code replace them
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 lazy import asyncio
 
 from zabcheck.checker.exploration.problem import StopSearch
 from zabcheck.checker.exploration.watchdog import request_stop
 from zabcheck.cli.exit_status import CommandExit, schedule_forced_exit
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
-
 
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
 NOTICE = b"zabcheck: note: stopping with a partial result; interrupt again to exit immediately\n"

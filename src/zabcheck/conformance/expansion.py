@@ -5,6 +5,7 @@ and coarse discovery only join fine steps, so they expand exactly. With fine sto
 with other packets, and an abstract election has no steps in common with a real one. `Alignment` searches for those.
 """
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING
@@ -29,8 +30,6 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.checker.counterexample.alignment import AlignedRun, Observation, Segment
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import State

@@ -3,6 +3,7 @@
 It can interrupt three steps. The scripts in ``docs/found`` show other interruptions on real servers.
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.evaluation.evaluator import PathStep
@@ -10,8 +11,6 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.model.zookeeper.transitions.interruptions import DURING_FIRST_WRITE, FIRST_WRITE_FAILS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
 

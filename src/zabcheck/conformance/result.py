@@ -4,12 +4,11 @@ The fields of `DiskComparison`, `Expansion`, `ShrunkDivergence` and `Conformance
 renamed.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.checker.result import Trace
     from zabcheck.conformance.divergence import Divergence
 

@@ -1,5 +1,6 @@
 """Extends a trace backwards to the servers' boot, because real servers cannot begin in a serving state."""
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -8,8 +9,6 @@ from zabcheck.model.zookeeper.ensemble import boot
 from zabcheck.model.zookeeper.starts import list_starts
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.checker.evaluation.evaluator import Evaluator, State
     from zabcheck.model.zookeeper.ensemble import Disk
 

@@ -1,13 +1,12 @@
 """The base class of the explorer's JSON API."""
 
 import threading
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     Handler = Callable[[dict[str, Any]], dict[str, Any]]
 
 

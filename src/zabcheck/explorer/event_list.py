@@ -2,6 +2,7 @@
 
 from bisect import bisect_left
 from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 from itertools import islice
 from typing import TYPE_CHECKING, Any
@@ -23,8 +24,6 @@ from zabcheck.traces.event import (
 from zabcheck.traces.track import parse_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Sequence
-
     from zabcheck.traces.diagnosis.timeline import TimelineEntry
     from zabcheck.traces.results.outcome import Outcome
 

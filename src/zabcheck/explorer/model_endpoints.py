@@ -4,6 +4,7 @@ The server keeps no position. Each request identifies a state by ``root``, the i
 the names of the steps from there.
 """
 
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
@@ -22,8 +23,6 @@ from zabcheck.reports.json_keys import serialize
 from zabcheck.reports.text.sanitize import sanitize_line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from zabcheck.checker.result import FieldChange, PropertyLabels
     from zabcheck.checker.stepping.explorer import Explorer, PathSearchResult
     from zabcheck.checker.stepping.stepper import PropertyStatus

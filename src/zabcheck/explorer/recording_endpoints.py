@@ -1,5 +1,6 @@
 """The explorer's JSON API for a recording: its events, its findings, and the verdicts up to a given event."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -24,8 +25,6 @@ from zabcheck.traces.diagnosis.timeline import Timeline
 from zabcheck.traces.results.finding import merge_duplicate_findings
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.traces.ingest.recording import OpenRecording
     from zabcheck.traces.results.finding import Finding
     from zabcheck.traces.results.outcome import Outcome

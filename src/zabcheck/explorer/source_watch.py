@@ -1,6 +1,7 @@
 """Detects that a model differs from the modules and data files that it was loaded from."""
 
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
@@ -12,8 +13,6 @@ from zabcheck.checker.native_engine.persistence.cache import hash_file
 from zabcheck.opened_files import observe_accesses
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.opened_files import Access
 
 

@@ -5,6 +5,7 @@ log is replayed over a fuzzy snapshot that already contains later changes. They 
 not diverge.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from struct import Struct
 from typing import TYPE_CHECKING
@@ -17,8 +18,6 @@ from zabcheck.formats.keeper_error import ErrorCode, KeeperError
 from zabcheck.formats.transactions import CREATE_CONTAINER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.formats.transactions import CreateTxn
 
 # Grant all permissions, or read permission, to everyone (ZooDefs.Ids).

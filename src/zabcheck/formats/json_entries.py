@@ -7,17 +7,15 @@ header records may precede them. Comment lines are skipped.
 import io
 import json
 import re
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from itertools import chain, count, dropwhile
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.json_lines import strip_padding
 from zabcheck.formats.text import strip_byte_order_mark
 from zabcheck.input_limits import JSON_DOCUMENT_SIZE, JSON_LINE_LENGTH
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 MAX_LINE_BYTES = JSON_LINE_LENGTH.maximum
 LINES_HINT = "write one whole JSON object per line"

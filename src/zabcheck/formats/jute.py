@@ -5,6 +5,7 @@ functions mirror ``BinaryOutputArchive``. Lengths in the input are untrusted: me
 that are actually present.
 """
 
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from functools import lru_cache
 from struct import Struct
@@ -14,7 +15,6 @@ from zlib import adler32
 from zabcheck.formats.errors import UnreadableError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable
     from typing import BinaryIO
 
 # Bytes read from a stream at a time.

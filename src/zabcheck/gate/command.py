@@ -2,6 +2,7 @@
 
 import sys
 from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
@@ -43,8 +44,6 @@ from zabcheck.reports.files.atomic_file import OutputFile
 from zabcheck.reports.json import encode_verbatim
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.gate.config import GateTable
     from zabcheck.gate.matrix import GateCheck
 

@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Iterator
 from contextlib import suppress
 from glob import glob
 from typing import TYPE_CHECKING
@@ -11,7 +12,6 @@ from zabcheck.format_versions import FORMAT_KEY, GATE_FILE, TOOL_KEY
 from zabcheck.formats.text import ENCODING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
 # Too shallow to reach the packages in a virtual environment. `glob` skips hidden directories.

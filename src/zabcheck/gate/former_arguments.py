@@ -1,7 +1,8 @@
 """Translates the former names in the command of a gate check, because gate files are stored data."""
 
+from collections.abc import Collection, Sequence
 from itertools import chain, pairwise
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.dsl.scope import format_flag, read_choices
 from zabcheck.former_names import (
@@ -14,9 +15,6 @@ from zabcheck.former_names import (
 )
 from zabcheck.model_loader import load_model
 from zabcheck.model_names import BuiltInName
-
-if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
 
 SCOPE_FLAGS = {format_flag(name): name for name in (REVISION, "release", "write_failures")}
 

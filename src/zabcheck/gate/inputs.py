@@ -3,6 +3,7 @@
 import os
 import stat
 import sys
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -11,8 +12,6 @@ from zabcheck.checker.dsl.class_names import is_shipped_module
 from zabcheck.opened_files import describe_path, observe_accesses
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.opened_files import Access
 
 # A path, whether its content was read, and the result of `describe_path`.

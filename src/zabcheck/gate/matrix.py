@@ -3,6 +3,7 @@
 import itertools
 import math
 import re
+from collections.abc import Iterable, Iterator
 from contextlib import chdir, suppress
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
@@ -40,7 +41,6 @@ from zabcheck.traces.ingest.redaction import Redactor
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterable, Iterator
 
     from zabcheck.gate.config import GateTable
     from zabcheck.gate.resources import ResourceAllocation

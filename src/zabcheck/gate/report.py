@@ -6,6 +6,7 @@ Two runs with the same results write identical reports, except for the times in 
 import os
 import re
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
@@ -22,8 +23,6 @@ from zabcheck.reports.diagram.index import IndexEntry, render_index_page
 from zabcheck.reports.text.sanitize import replace_controls, sanitize_text
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.checker.result import Caveat
     from zabcheck.gate.matrix import GateCheck
     from zabcheck.reports.commands.gate import GateResult

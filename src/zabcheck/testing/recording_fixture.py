@@ -7,6 +7,7 @@ import dataclasses
 import os
 import shlex
 import warnings
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
@@ -27,8 +28,6 @@ from zabcheck.testing.plugin import RESTART_RISK_PROPERTY, record_caveats
 from zabcheck.traces.results.status import Status
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.results.outcome import Outcome
 
 LIMIT_OPTIONS = ("max_states", "max_seconds", "max_memory")

@@ -2,6 +2,7 @@
 
 import builtins
 import re
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Literal, get_args
 
@@ -25,8 +26,6 @@ from zabcheck.traces.ingest.redaction.pseudonyms import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
     from zabcheck.traces.ingest.redaction.phrases import Phrase
 
 # The source of a text: zabcheck, a server, or a server's warning, of which a log can have any number.

@@ -6,17 +6,14 @@ error message needs no registration. If the source is not installed, such messag
 
 import ast
 import re
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache
 from itertools import groupby
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import zabcheck
 from zabcheck.traces.ingest.redaction.phrases import Phrase, Slot
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
 
 # The modules whose messages reach events, notes or errors, as glob patterns below the package.
 MESSAGE_SOURCES = (

@@ -1,13 +1,10 @@
 """Phrases, which are message templates with typed slots, and the search for them in free text."""
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum
 from functools import cached_property
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 
 class Slot(Enum):

@@ -6,14 +6,11 @@ connection keeps its two directions.
 
 import re
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
 
 from zabcheck.model.zookeeper.catalog.versions import RELEASE_NAMES
 from zabcheck.traces.event import Hex
 from zabcheck.traces.ingest.inputs import STANDARD_INPUT
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 # ZooKeeper's own file names.
 STANDARD_FILE_PATTERN = re.compile(

@@ -1,5 +1,6 @@
 """Wraps a recording, so that its events, notes and errors are redacted."""
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, fields
 from itertools import chain
 from typing import TYPE_CHECKING, Any
@@ -9,8 +10,6 @@ from zabcheck.traces.ingest.recording import OpenRecording
 from zabcheck.traces.ingest.redaction.redactor import Redactor
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.traces.event import Base
 
 # The text fields of a recording that are not messages. Lock paths are redacted in their events. A model name is that

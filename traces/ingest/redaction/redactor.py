@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache
 from typing import TYPE_CHECKING, Any, Literal, get_args, get_origin, get_type_hints
@@ -19,8 +20,6 @@ from zabcheck.traces.ingest.redaction.free_text import TextRedactor
 from zabcheck.traces.readers.client_history import is_no_node_error
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator, Sequence
-
     from zabcheck.traces.event import Base
 
     FieldRedactor = Callable[["Redactor", Any], Any]

@@ -5,6 +5,7 @@ are recognized and ordered as by ``Util.getZxidFromName`` and ``Util.sortDataDir
 contents; `rules.recovery` determines what a server would recover from them.
 """
 
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from struct import Struct
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -57,8 +58,6 @@ from zabcheck.traces.readers.supervision import report_reading
 from zabcheck.traces.threads import choose_thread_count, map_in_threads
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
-
     from zabcheck.formats.disk.snapshot import SnapshotTrailer
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.event import Base

@@ -1,6 +1,7 @@
 """Indexes a server's transaction logs by zxid, and reads ranges of transactions back."""
 
 from bisect import bisect_right
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from struct import Struct
@@ -13,8 +14,6 @@ from zabcheck.formats.zxids import get_counter, parse_zxid_from_name
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
-
     from zabcheck.formats.streams.source import Source
 
 # In records.

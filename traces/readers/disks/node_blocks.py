@@ -5,6 +5,7 @@ from one to the other. A block is looked up by the path of the znode before it. 
 blocks line up again after a znode that only one snapshot has.
 """
 
+from collections.abc import Callable, Iterator, Mapping
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
 from zlib import crc32
@@ -14,8 +15,6 @@ from zabcheck.formats.data_tree import is_session_id
 from zabcheck.formats.disk.snapshot import STAT, read_adjacent_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-
     from zabcheck.formats.disk.snapshot import EncodedNode
     from zabcheck.formats.jute import JuteReader
 

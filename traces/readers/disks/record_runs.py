@@ -4,6 +4,7 @@ Runs exist only between the readers and the `Validator`. They are not part of th
 """
 
 import heapq
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec import structs
@@ -12,8 +13,6 @@ from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.traces.event import Base, Hex, Record
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
-
     from zabcheck.formats.disk.transaction_log import RecordBlock
 
 ALL_ZXIDS = range(2**64)

@@ -4,6 +4,7 @@ A znode's data is replaced by its length and checksum, so memory does not depend
 maintains ZooKeeper's digest: the sum of a CRC-32 per znode (``DigestCalculator``, version 2).
 """
 
+from collections.abc import Callable
 from functools import cache, partial
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
@@ -34,8 +35,6 @@ from zabcheck.formats.transactions import (
 from zabcheck.traces.readers.disks.node_blocks import SYSTEM_PREFIX, read_blocks
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.formats.disk.snapshot import SnapshotReader
     from zabcheck.formats.jute import Acl
     from zabcheck.formats.transactions import DecodedTxn, TxnBody

@@ -4,6 +4,7 @@ These lines show which servers a file has and which period each log covers, even
 """
 
 import re
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,6 @@ from zabcheck.traces.readers.logs.lines import MAX_LINE_BYTES, LayoutCache, Line
 from zabcheck.traces.readers.logs.patterns import READING_CONFIG_MESSAGE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Sequence
-
     from zabcheck.traces.readers.logs.lines import LogLine
 
 # The lines of one origin that are searched for a header. Another program's lines never have one.

@@ -3,17 +3,15 @@
 import os
 import shutil
 import tempfile
+from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE
 from zabcheck.traces.readers.logs.json_layout import is_complete_json_line
 from zabcheck.traces.readers.logs.lines import MAX_LINE_BYTES
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 
 def count_lines(text: bytes) -> int:

@@ -1,6 +1,7 @@
 """Normalizes collected log files, which may mix several servers or list the newest line first."""
 
 import io
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -21,8 +22,6 @@ from zabcheck.traces.readers.logs.scanner import scan_chunks
 from zabcheck.traces.readers.logs.scans import LogScan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator
-
     from zabcheck.traces.readers.logs.layout import LogLayout
 
 # A file's order and origins are detected from this many leading lines.

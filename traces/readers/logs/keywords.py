@@ -5,6 +5,7 @@ of them in one pass. Without Hyperscan, the `scanner` parses every line.
 """
 
 import re
+from collections.abc import Iterable
 from functools import cache
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
@@ -14,8 +15,6 @@ from zabcheck.traces.readers.logs.lines import WARNING_LEVELS
 from zabcheck.traces.readers.logs.patterns import MESSAGE_PATTERNS, OWN_ID_PATTERN
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from hyperscan import Database
 
 # A shorter prefix, such as "Committing ", also starts frequent messages that do not matter.

@@ -6,6 +6,7 @@ typically a stack trace. In a JSON log, an invalid line is skipped, and `cut_lin
 """
 
 import re
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import lru_cache
@@ -28,8 +29,6 @@ from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT, extract_origin, 
 from zabcheck.traces.readers.logs.patterns import PROTOCOL_CLASSES, RAW_PREFIXES_BY_CLASS, match_message
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterable, Iterator
-
     from zabcheck.traces.readers.logs.layout import LogLayout
 
 # The rest of a longer line is skipped, which bounds memory use.

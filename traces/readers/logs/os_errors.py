@@ -5,12 +5,9 @@ the reader appends an English explanation to any other.
 """
 
 import re
-from typing import TYPE_CHECKING
+from collections.abc import Iterable
 
 from zabcheck.traces.symptoms import DISK_ERROR
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 JDK_FRAME_PATTERN = re.compile(r"\bat (?:[\w.@]+/)?(?:java|sun|jdk)\.")
 # These messages say more than the frames can.

@@ -1,13 +1,12 @@
 """Detects the log lines that a shipper, a second appender or an overlapping file has delivered again."""
 
 import math
+from collections.abc import Hashable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable, Iterator
-
     from zabcheck.traces.readers.logs.lines import LogLine
 
 # A window remembers between this many lines and twice as many.

@@ -4,6 +4,7 @@ Threads would not help, because most of a scan holds the interpreter lock. A wor
 fails in any way, such as on an unreadable file, the main process repeats what is missing and reports the error.
 """
 
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -16,7 +17,6 @@ from zabcheck.traces.readers.logs.keywords import compile_keywords, has_hypersca
 from zabcheck.traces.readers.supervision import get_supervision
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
     from multiprocessing.connection import Connection
 
     from zabcheck.traces.readers.logs.scans import LogScan

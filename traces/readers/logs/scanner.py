@@ -6,6 +6,7 @@ after each until its record is complete. It would drop all other lines, so skipp
 
 import io
 from bisect import bisect_right
+from collections.abc import Collection, Iterable, Iterator
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
@@ -24,8 +25,6 @@ from zabcheck.traces.readers.logs.routine_lines import RunMerger
 from zabcheck.traces.readers.logs.templates import learn_template, merge_records
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
-
     from zabcheck.traces.readers.logs.lines import LayoutCache, LogLine
     from zabcheck.traces.readers.logs.routine_lines import Run
     from zabcheck.traces.readers.logs.templates import Template

@@ -4,6 +4,7 @@ import os
 import tempfile
 import time
 import weakref
+from collections.abc import Iterator
 from contextlib import suppress
 from threading import Thread
 from typing import TYPE_CHECKING, BinaryIO
@@ -16,8 +17,6 @@ from zabcheck.traces.readers.logs.patterns import LOGGER_CLASSES
 from zabcheck.traces.readers.logs.saved_forms import strip_hole
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.readers.logs.files import ServerLog
     from zabcheck.traces.readers.logs.lines import LogLine
 

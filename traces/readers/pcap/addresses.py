@@ -4,6 +4,7 @@ Notifications carry the sender's configuration, and an election handshake carrie
 contains an election identifies its own servers. An address that maps to several servers is not used.
 """
 
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from ipaddress import ip_address
@@ -16,8 +17,6 @@ from zabcheck.formats.config.server_line import parse_server_line
 from zabcheck.traces.readers.pcap.segments import normalize_host
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.traces.readers.pcap.segments import Endpoint
 
 # All servers of an ensemble may share these.

@@ -8,6 +8,7 @@ first message boundary. A `Missing` event on the capture's own track means that 
 """
 
 import struct
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from itertools import islice
 from typing import TYPE_CHECKING, Any, BinaryIO, Literal
@@ -33,8 +34,6 @@ from zabcheck.traces.readers.pcap.usability import CaptureUsage
 from zabcheck.traces.track import Track
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
-
     from zabcheck.traces.event import Base
     from zabcheck.traces.readers.pcap.reassembly import StreamItem, StreamLost, TcpConnection, TcpFlow
     from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment

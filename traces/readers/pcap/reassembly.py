@@ -11,6 +11,7 @@ abandoned.
 """
 
 from collections import OrderedDict
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -19,8 +20,6 @@ import msgspec
 from zabcheck.traces.readers.pcap.segments import ACK, FIN, RST, SYN
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.readers.pcap.segments import Endpoint, TcpSegment
 
 # Out-of-order bytes per flow. A receive window is rarely larger.

@@ -12,19 +12,17 @@ A file that is not a capture, or has invalid block lengths, raises `UnreadableEr
 
 import struct
 import zlib
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import lru_cache
 from ipaddress import IPv6Address, ip_address
 from itertools import chain
-from typing import TYPE_CHECKING, Any, BinaryIO
+from typing import Any, BinaryIO
 
 import dpkt
 import msgspec
 
 from zabcheck.formats.errors import UnreadableError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 # Far above libpcap's maximum frame size of 256 KiB.
 MAX_BLOCK_BYTES = 1 << 24

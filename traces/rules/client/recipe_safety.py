@@ -8,6 +8,7 @@ zxid intervals of conflicting claims must not overlap.
 import heapq
 from bisect import bisect_right
 from collections import OrderedDict, defaultdict
+from collections.abc import Iterator
 from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
@@ -25,8 +26,6 @@ from zabcheck.traces.rules.base import Rule, Violation, declare_property
 from zabcheck.traces.rules.client.claims import ClaimInterval, ClientClaims
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 EXCLUSION_PROPERTIES = ("MutualExclusion", "OneCollector")

@@ -1,6 +1,7 @@
 """Reports the servers that logged a gap in their own history, unless they were repaired before it could spread."""
 
 from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.zxids import count_in_epoch, get_epoch
@@ -9,8 +10,6 @@ from zabcheck.traces.results.status import Problem, ProblemKind
 from zabcheck.traces.rules.base import Rule
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
-
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 

@@ -11,6 +11,7 @@ Recorded events are numbered, so their absence is evidence, and none of this app
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
+from collections.abc import Callable
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, assert_never, cast
 
@@ -43,8 +44,6 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.zxid_ranges import ZxidSet
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.results.details.kinds import FindingDetail
     from zabcheck.traces.results.finding import Finding

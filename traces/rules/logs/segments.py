@@ -8,6 +8,7 @@ Only such unconditional pairs count: `lost_lines` judges the absence of a vote o
 
 from bisect import bisect_right
 from collections import defaultdict
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -43,8 +44,6 @@ from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.track import is_log_track
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 

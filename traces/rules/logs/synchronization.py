@@ -6,6 +6,7 @@ the model's decision for every relevant content of that log, and accepts any of 
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
+from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -28,8 +29,6 @@ from zabcheck.traces.rules.base import MAX_CITED_EVENTS, Rule, Violation, declar
 from zabcheck.traces.rules.prefix_matching import Prefix, find_maximum_matching
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.model.zookeeper.catalog.switches import Switches
     from zabcheck.traces.results.details.doubts import Doubt
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext

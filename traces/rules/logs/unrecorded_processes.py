@@ -5,6 +5,7 @@ without a gap, so only the votes that its peers received show the other process.
 """
 
 from collections import defaultdict
+from collections.abc import Hashable, Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.traces.event import Notified, Started
@@ -13,8 +14,6 @@ from zabcheck.traces.history.gaps import UnrecordedInterval
 from zabcheck.traces.results.location import is_from_text_log
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator
-
     from zabcheck.traces.history.gaps import EvidenceGaps
     from zabcheck.traces.rules.base import EventHandlers
 

@@ -5,6 +5,7 @@ sent only once its stream has continued without a gap, or has ended. If any part
 connections may be missing too, and all such findings in that capture are inconclusive.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import TYPE_CHECKING
@@ -13,8 +14,6 @@ from zabcheck.traces.results.details.anomalies import AnomalyKind, FindingDroppe
 from zabcheck.traces.results.details.doubts import CaptureLoss, CaptureLossCause
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.traces.rules.base import ValidationContext, Violation
 
 MAX_DEFERRED_FINDINGS = 1000  # applies to pending and confirmed findings separately; further ones are dropped

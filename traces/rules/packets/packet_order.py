@@ -5,6 +5,7 @@ history, finish with NEWLEADER, and after UPTODATE acknowledge and commit propos
 frame number, which is correct if one machine captured all of them.
 """
 
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -38,8 +39,6 @@ from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings
 from zabcheck.traces.zxid_ranges import EpochStartTracker, ZxidRanges
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from zabcheck.traces.rules.base import EventHandlers, ValidationContext
 
 PACKET_ORDER = "PacketOrder"

@@ -4,6 +4,7 @@ A capture may lack connections or contain unreadable ones. A quorum check is lef
 could have responded unobserved would complete the quorum.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -16,8 +17,6 @@ from zabcheck.traces.rules.connections import ConnectionTable, LearnerConnection
 from zabcheck.traces.rules.packets.deferred_findings import DeferredFindings, get_capture_name
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.traces.membership.members import RecordedEnsemble
     from zabcheck.traces.rules.base import ValidationContext
 

@@ -2,6 +2,7 @@
 
 import sys
 import tempfile
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -23,7 +24,6 @@ from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.conformance.builds.fuzzy_snapshots import SnapshotSchedule
     from zabcheck.conformance.builds.result import ScheduleResult

@@ -1,6 +1,7 @@
 """``zabcheck check``: explore a model exhaustively within its scope."""
 
 import shlex
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
@@ -36,7 +37,6 @@ from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
 
     from zabcheck.checker.diagnostics import StopReason
     from zabcheck.checker.exploration.query import Query

@@ -4,6 +4,7 @@ import shlex
 import sys
 import tempfile
 import time
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -27,7 +28,6 @@ from zabcheck.reports.text.humanize import format_count, format_duration
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from zabcheck.conformance.apache.campaign import ConformanceCampaign
     from zabcheck.conformance.apache.random_runs import ModelRun

@@ -1,5 +1,6 @@
 """Replays the trace of a stored result, so that the explorer claims only what today's model confirms."""
 
+from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.checker.counterexample.replay import confirm_violation, replay_steps, replay_trace
@@ -11,8 +12,6 @@ from zabcheck.explorer.model_endpoints import OpenedTrace
 from zabcheck.reports.explorer.summary import serialize_violation_summary
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.checker import Model
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
     from zabcheck.checker.result import Trace

@@ -1,5 +1,6 @@
 """``zabcheck graph``: export the state graph of a model in a small scope."""
 
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
@@ -10,8 +11,6 @@ from zabcheck.cli.output import check_destination, write_file
 from zabcheck.reports.text.humanize import format_count
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.result import StateGraph
 
 DESCRIPTION = """\

@@ -2,6 +2,7 @@
 
 import io
 import sys
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,7 +17,6 @@ from zabcheck.model.properties import GUARANTEE_LABELS
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
 
     from zabcheck.checker.proof.result import ObligationResult
     from zabcheck.checker.proof.theory import Mutant, Theory

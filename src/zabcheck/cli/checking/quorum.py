@@ -1,8 +1,8 @@
 """``zabcheck quorum``: prove quorum intersection for a zoo.cfg, or check a membership change."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import CommandParser, add_option, format_command
@@ -10,9 +10,6 @@ from zabcheck.cli.exit_status import STATUS_BY_VERDICT
 from zabcheck.cli.limits import with_limits
 from zabcheck.cli.options import add_time_limit
 from zabcheck.cli.report_writer import ReportWriter, add_json_option, add_verbose_option
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 DESCRIPTION = """\
 Prove with z3 that any two quorums of a zoo.cfg intersect, or show two disjoint

@@ -1,5 +1,6 @@
 """``zabcheck refine``: check that a model refines abstract Zab, or the specification that the model declares."""
 
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -22,7 +23,6 @@ from zabcheck.cli.report_writer import ReportWriter, add_diagram_options, add_js
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Sequence
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.proof.result import RefinementResult

@@ -2,6 +2,7 @@
 
 import shlex
 import tempfile
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -46,7 +47,6 @@ from zabcheck.reports.tty.watch_expressions import parse_watch_expressions, prin
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator, Sequence
 
     from zabcheck.checker.counterexample.replay import ReplayedRun
     from zabcheck.checker.exploration.query import Query

@@ -1,5 +1,6 @@
 """``zabcheck simulate``: search for violations with seeded random walks."""
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.argument_types import MAX_INTEGER, IntegerParser
@@ -21,7 +22,6 @@ from zabcheck.cli.output import check_destination, continue_on_error, open_strea
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
 
     from zabcheck.checker.exploration.query import Query
 

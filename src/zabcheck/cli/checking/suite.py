@@ -1,6 +1,7 @@
 """``zabcheck check`` without a model: the standard suite, or with ``--quorum`` the known bugs of a release."""
 
 import shlex
+from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,6 @@ from zabcheck.option_parsing import parse_search_options
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult

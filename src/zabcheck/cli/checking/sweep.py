@@ -1,6 +1,7 @@
 """Parameter sweeps: ``zabcheck check MODEL --servers 2..4 --epochs 1,2`` checks every combination of the bounds."""
 
 import re
+from collections.abc import Sequence
 from itertools import product
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,6 @@ from zabcheck.model import RESTART
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
 
     from zabcheck.checker.exploration.query import Query
     from zabcheck.checker.result import CheckResult

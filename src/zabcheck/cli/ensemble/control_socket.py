@@ -8,13 +8,13 @@ import asyncio
 import contextlib
 import json
 import socket
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from shlex import quote
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
     from pathlib import Path
 
 SOCKET_NAME = "control.socket"

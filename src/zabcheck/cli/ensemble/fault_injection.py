@@ -3,6 +3,7 @@
 import math
 import time
 from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
@@ -11,8 +12,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.implementation.local.layout import EnsembleLayout
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.conformance.recipes.workload import RecipeWorkload
 
 # Maps each fault to the shell command that undoes it. With one fault at a time, a quorum remains or recovers.

@@ -3,6 +3,7 @@
 import inspect
 import threading
 from collections import Counter
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from itertools import cycle
 from pathlib import Path
@@ -26,7 +27,6 @@ from zabcheck.testing.live.rounds import Round, RoundRunner
 
 if TYPE_CHECKING:
     from argparse import Namespace
-    from collections.abc import Callable, Iterator
     from types import FunctionType
 
 LOG_FILE = "clients.log"

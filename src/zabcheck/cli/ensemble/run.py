@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from tempfile import mkdtemp
@@ -30,7 +31,6 @@ lazy from zabcheck.model_loader import load_client_function
 
 if TYPE_CHECKING:
     from argparse import Namespace
-    from collections.abc import Sequence
 
     from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.cli.paths import CommandPaths

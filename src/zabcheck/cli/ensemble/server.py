@@ -2,8 +2,8 @@
 
 import asyncio
 import gc
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
@@ -19,10 +19,6 @@ lazy from zabcheck.implementation.security_settings import (
 )
 lazy from zabcheck.implementation.standalone import StandaloneServer
 lazy from zabcheck.implementation.unsupported_settings import find_unsupported_settings
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
 
 DESCRIPTION = """\
 Start the reference server, standalone or as a member of an ensemble, until

@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 from shlex import quote
 from typing import TYPE_CHECKING
@@ -20,7 +21,6 @@ from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Callable
 
     from zabcheck.cli.ensemble.workload import Workload
     from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState

@@ -1,5 +1,6 @@
 """The commands that control a running local ensemble, such as ``kill leader`` and ``cut 1 2``."""
 
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -7,8 +8,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.checker.suggestions import format_suggestion
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Sequence
-
     from zabcheck.implementation.local.ensemble import LocalEnsemble, ServerState
 
 

@@ -9,6 +9,7 @@ import shlex
 import shutil
 import sys
 import time
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -22,8 +23,6 @@ from zabcheck.cli.output import check_destination, open_stdout, print_lines
 from zabcheck.cli.signals import InterruptHandler
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from zabcheck.collection import Collection, Transport
     from zabcheck.reports.tty.summary import Summary
 

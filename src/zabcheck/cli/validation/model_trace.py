@@ -1,5 +1,6 @@
 """The options of ``zabcheck validate --model``, which validates a trace against a model."""
 
+from collections.abc import Sequence
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
@@ -8,8 +9,6 @@ from zabcheck.checker.errors import UsageError
 from zabcheck.cli.arguments import add_option
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from zabcheck.cli.arguments import CommandParser
 
 # By argparse destination.

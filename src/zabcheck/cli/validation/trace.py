@@ -1,16 +1,13 @@
 """``zabcheck trace``: export a recording as JSON Lines events, or print it as a timeline."""
 
+from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
 from zabcheck.cli.arguments import CommandParser, add_option
 from zabcheck.cli.bundled import announce_bundled
 from zabcheck.cli.exit_status import ExitStatus, print_stderr
 from zabcheck.cli.options import add_recording_options, prepare_redaction
 from zabcheck.cli.output import check_destination, open_stdout, open_stream
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 DESCRIPTION = """\
 Print a recording as one timeline, or export its events as JSON Lines. The timeline puts causes before

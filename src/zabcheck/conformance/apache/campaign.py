@@ -5,6 +5,7 @@ The score of ``zabcheck conform`` in docs/accuracy.md is that of 20 traces each 
 """
 
 from collections import Counter
+from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from zabcheck.checker.counterexample.builder import build_trace
@@ -18,7 +19,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import detect_release
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
     from contextlib import AbstractContextManager
     from pathlib import Path
 

@@ -1,6 +1,7 @@
 """The kazoo clients that issue a run's writes, verify them afterwards, and record a client history."""
 
 import time
+from collections.abc import Callable, Collection
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -18,7 +19,6 @@ from zabcheck.model.quorums import Majority
 from zabcheck.traces.readers.client_history import format_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
     from pathlib import Path
 
     from zabcheck.model.configuration import Configuration

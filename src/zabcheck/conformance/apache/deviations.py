@@ -4,6 +4,7 @@ Each finder belongs to a row of the known deviations in ``docs/models/zookeeper.
 model omits. It reads only the model's run, so the outcome on the servers never decides whether a run counts.
 """
 
+from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.model.transaction import Zxid
@@ -12,8 +13,6 @@ from zabcheck.model.zookeeper.state.messages import Diff, Inform, Proposal, Role
 from zabcheck.model.zookeeper.state.server import Phase, SyncMode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from zabcheck.conformance.apache.random_runs import ModelRun
     from zabcheck.model.zookeeper.ensemble import State
     from zabcheck.model.zookeeper.state.messages import End, Packet

@@ -2,6 +2,7 @@
 
 import shutil
 import socket
+from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from datetime import datetime
 from functools import partial
@@ -27,7 +28,6 @@ from zabcheck.model.zookeeper.ensemble import make_initial_configuration
 from zabcheck.traces.readers.logs.patterns import DEBUGGER_ROUND_MESSAGE
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
     from pathlib import Path
 
     from zabcheck.conformance.divergence import Divergence

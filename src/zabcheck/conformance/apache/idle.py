@@ -5,13 +5,12 @@ After the last step, the model and the servers therefore deliver all packets and
 election, and are still compared. A server that then has work left differs from the model.
 """
 
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.divergence import Divergence, DivergenceKind
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
-
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.model.zookeeper.ensemble import State
 

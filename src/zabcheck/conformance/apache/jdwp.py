@@ -11,16 +11,14 @@ import socket
 import struct
 import threading
 import time
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from enum import Enum
 from functools import cache
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 from zabcheck.implementation.errors import ServerError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
 
 HANDSHAKE = b"JDWP-Handshake"
 PACKET_HEADER = struct.Struct(">iiBH")

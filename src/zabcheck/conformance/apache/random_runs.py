@@ -1,5 +1,6 @@
 """Generates random model runs that Apache ZooKeeper can replay, and removes steps from them for shrinking."""
 
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +17,6 @@ from zabcheck.model.zookeeper.state.messages import End
 from zabcheck.model.zookeeper.state.server import FORWARDING_STAGES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
     from random import Random
 
     from zabcheck.checker.dsl.model import Instance

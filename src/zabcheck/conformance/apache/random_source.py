@@ -11,6 +11,7 @@ Besides the known deviations, the random traces of ``zabcheck conform`` omit:
 - membership changes, by default, on a machine without the address 127.0.0.2, such as macOS.
 """
 
+from collections.abc import Callable
 from random import Random
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +22,6 @@ from zabcheck.model.zookeeper.random_options import draw_options
 from zabcheck.model.zookeeper.scope import Scope
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker.evaluation.evaluator import Evaluator
     from zabcheck.conformance.apache.random_runs import ModelRun
 

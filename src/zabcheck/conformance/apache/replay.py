@@ -2,6 +2,7 @@
 
 import shutil
 import time
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -27,7 +28,6 @@ from zabcheck.model.zookeeper.catalog.releases import RELEASE_SWITCHES
 from zabcheck.model.zookeeper.state.server import Phase
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
     from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep, State

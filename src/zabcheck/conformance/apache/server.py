@@ -1,6 +1,7 @@
 """One Apache ZooKeeper JVM, with breakpoints at the boundaries between model steps."""
 
 import time
+from collections.abc import Callable
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -13,7 +14,6 @@ from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
     import socket
-    from collections.abc import Callable
 
 # Seconds after which a thread is assumed never to reach a breakpoint.
 BREAKPOINT_TIMEOUT = 20.0

@@ -1,10 +1,9 @@
 """Shrinks a model run that diverges on Apache ZooKeeper, by delta debugging."""
 
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.conformance.apache.random_runs import ModelRun
     from zabcheck.conformance.divergence import Divergence, DivergenceKind
     from zabcheck.conformance.result import ServerReplayResult

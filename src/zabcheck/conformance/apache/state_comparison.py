@@ -7,6 +7,7 @@ it also compares the votes.
 Packets are not compared field by field, so a wrong field shows only if it changes the compared state.
 """
 
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
@@ -30,7 +31,6 @@ from zabcheck.model.zookeeper.state.messages import End, Role
 from zabcheck.model.zookeeper.state.storage import Files
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
     from zabcheck.conformance.apache.server import DebuggedServer

@@ -1,6 +1,7 @@
 """Maps each transition of the ``zookeeper`` model to debugger and network actions on Apache ZooKeeper servers."""
 
 import time
+from collections.abc import Callable, Sequence
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
@@ -14,8 +15,6 @@ from zabcheck.model.zookeeper.state.messages import Role
 from zabcheck.model.zookeeper.state.server import Phase, Stage, SyncMode
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.checker.dsl.model import Instance
     from zabcheck.conformance.apache.ensemble import DebuggedEnsemble
     from zabcheck.conformance.apache.server import DebuggedServer

@@ -7,14 +7,11 @@ advance while a thread is running, waiting for a CPU or waiting for the disk.
 import os
 import threading
 import time
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from zabcheck.implementation.errors import ServerError
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
 
 PROC = Path("/proc")
 # Seconds between two samples of the thread states. An idle sample counts for this long, however late it is taken.

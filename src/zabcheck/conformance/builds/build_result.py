@@ -1,13 +1,10 @@
 """The result of testing a ZooKeeper build for several bugs."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from itertools import groupby
-from typing import TYPE_CHECKING
 
 from zabcheck.conformance.builds.result import Outcome, ScheduleResult, combine_outcomes
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ import signal
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -38,8 +39,6 @@ from zabcheck.traces.readers.disks.data_dir import sort_by_zxid
 from zabcheck.traces.readers.supervision import report_progress
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
-
     from zabcheck.formats.streams.source import Source
     from zabcheck.traces.disks.real_loads import LoadRequest, RealLoad
 

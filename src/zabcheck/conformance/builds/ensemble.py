@@ -1,5 +1,6 @@
 """The servers and clients of one schedule. Unlike those of a replay, they do not assume that the model is right."""
 
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +17,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection
     from pathlib import Path
 
     from zabcheck.model.configuration import Configuration

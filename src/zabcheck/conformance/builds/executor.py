@@ -5,6 +5,7 @@ releases whose synchronization differs. A step that the servers cannot take is s
 all faults, are still attempted. The comparison with the model only paces the steps and locates the first difference.
 """
 
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.apache.jdwp import JvmExitedError
@@ -18,8 +19,6 @@ from zabcheck.conformance.divergence import Divergence, DivergenceKind
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
-
     from zabcheck.conformance.apache.random_runs import ModelRun
     from zabcheck.conformance.apache.server import DebuggedServer
     from zabcheck.conformance.builds.ensemble import ScheduleEnsemble

@@ -1,5 +1,6 @@
 """Recovers an ensemble after a schedule, and observes it through clients, files and logs."""
 
+from collections.abc import Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -15,8 +16,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper.state.messages import Role
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.conformance.builds.ensemble import ScheduleEnsemble
 
 # The last write of a recovery. A server that has applied or logged it has no earlier write in progress.

@@ -4,6 +4,7 @@ A judge reports "not reproduced" only after the whole ensemble has recovered and
 """
 
 import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,6 @@ from zabcheck.conformance.builds.result import Evidence, EvidenceKind, Judgement
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
-
     from zabcheck.conformance.builds.inspection import Inspection
 
 # A build with a remedy may refuse a leader once or twice. Without one, a server refuses many times per second.

@@ -4,6 +4,7 @@ Healing a partition or restarting a server cures several of these bugs, so each 
 """
 
 import re
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.builds.ensemble import LONG_WAIT
@@ -14,7 +15,6 @@ from zabcheck.formats.zxids import pack_zxid
 from zabcheck.implementation.errors import ServerError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Mapping
     from pathlib import Path
 
     from zabcheck.conformance.builds.inspection import Inspection

@@ -1,11 +1,8 @@
 """The result of running a schedule on a ZooKeeper build."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 
 class Outcome(StrEnum):

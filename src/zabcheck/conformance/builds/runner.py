@@ -1,6 +1,7 @@
 """Runs one schedule on a ZooKeeper build and judges the outcome."""
 
 import time
+from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING
 
@@ -22,7 +23,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.model.zookeeper.ensemble import make_cold_disks
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.conformance.builds.schedule import Schedule

@@ -5,9 +5,10 @@
 
 import re
 import tomllib
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.checker.errors import UsageError
 from zabcheck.checker.evaluation.evaluator import Evaluator, PathStep
@@ -16,10 +17,6 @@ from zabcheck.conformance.apache.random_runs import ModelRun
 from zabcheck.conformance.replayable_steps import list_replayable
 from zabcheck.model import shipped
 from zabcheck.model.zookeeper.scope import Scope
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-
 
 SCHEDULE_DIR = Path(__file__).with_name("schedules")
 # The one step that is not a model transition: a new client lists the znodes of a server.

@@ -2,6 +2,7 @@
 
 import re
 import time
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
@@ -19,7 +20,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.apache import ensemble_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.conformance.builds.fuzzy_snapshots import SnapshotSchedule

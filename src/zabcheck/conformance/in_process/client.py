@@ -5,6 +5,7 @@ The client is connected to the leader that proposes its write, and gets a reply 
 """
 
 import time
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.in_process.writes import SESSION_ID, get_znode_path
@@ -12,7 +13,6 @@ from zabcheck.formats.zxids import pack_zxid
 from zabcheck.traces.readers.client_history import format_line
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.model.transaction import Txn

@@ -5,6 +5,7 @@ they agree. Each votes through a temporary copy of its state, so the state compa
 """
 
 from collections import deque
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -18,8 +19,6 @@ from zabcheck.model.zookeeper.state.server import Phase
 from zabcheck.traces.membership.members import UNBOUNDED
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
-
     from zabcheck.conformance.in_process.server import InProcessServer
     from zabcheck.model.zookeeper.state.events import Event
     from zabcheck.model.zookeeper.state.messages import Packet

@@ -4,6 +4,7 @@ The ensemble is a model state whose servers use real components: disks are files
 and messages pass through the wire encoding. A crashed server is replaced by a new object that recovers from its files.
 """
 
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields, replace
 from itertools import count
 from typing import TYPE_CHECKING, Any
@@ -33,7 +34,6 @@ from zabcheck.traces import event as events
 from zabcheck.traces.membership.members import build_recorded_ensemble
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
     from pathlib import Path
 
     from zabcheck.implementation.replication import TxnEntry

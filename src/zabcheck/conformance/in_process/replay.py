@@ -1,5 +1,6 @@
 """Replays a model run on the in-process ensemble, comparing it with the model after every step."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -15,7 +16,6 @@ from zabcheck.implementation.disk.storage import read_epoch_files
 from zabcheck.model.zookeeper.state.log import Stored
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
     from pathlib import Path
 
     from zabcheck.checker.dsl.model import Instance

@@ -1,5 +1,6 @@
 """One in-process server: model state backed by real files and a database, without sockets, clocks or threads."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from zabcheck.conformance.in_process.writes import reconstruct_log
@@ -16,7 +17,6 @@ from zabcheck.model.zookeeper.state.storage import Files
 from zabcheck.model.zookeeper.state.writes import Write
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
     from zabcheck.implementation.peer_configuration import PeerConfiguration

@@ -5,6 +5,7 @@ import queue
 import threading
 import time
 import traceback
+from collections.abc import Callable, Generator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -21,8 +22,6 @@ from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import clients
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator
-
     from kazoo.protocol.states import WatchedEvent
 
     from zabcheck.checker import Id

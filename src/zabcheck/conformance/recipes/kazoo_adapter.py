@@ -1,5 +1,6 @@
 """Translates recipe requests into kazoo calls, and kazoo's results and errors into the recipe API's types."""
 
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from kazoo import exceptions
@@ -8,8 +9,6 @@ from zabcheck.conformance.recipes.paths import format_path, format_session, pars
 from zabcheck.model.recipes import requests
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
-
     from kazoo.client import KazooClient
     from kazoo.protocol.states import WatchedEvent, ZnodeStat
 

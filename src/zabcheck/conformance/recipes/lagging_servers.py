@@ -5,6 +5,7 @@ links to that client's server and to all spare servers open briefly. With the le
 """
 
 import time
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
@@ -14,8 +15,6 @@ from zabcheck.implementation.errors import ServerError
 from zabcheck.implementation.local.layout import HOST
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
-
     from zabcheck.checker import Id
     from zabcheck.implementation.local.ensemble import LocalEnsemble
 

@@ -1,14 +1,13 @@
 """Converts between a recipe's structured paths and znode paths such as ``/lock/read-c1-0000000003``."""
 
 import re
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.model.recipes.requests import Child, Numbered
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.model.recipes.requests import Path
 
 # ``PrepRequestProcessor`` appends the sequence number as ``%010d``; it is negative after an overflow.

@@ -4,6 +4,7 @@ Each request is sent only at its step. A server that lags in the model lags here
 is blocked. A connection is broken either before the request is sent or once the request is in the leader's log.
 """
 
+from collections.abc import Callable, Iterator
 from threading import Thread
 from typing import TYPE_CHECKING, Any
 
@@ -38,8 +39,6 @@ from zabcheck.model.recipes.narration import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.checker import Id
     from zabcheck.checker.counterexample.replay import ReplayedRun
     from zabcheck.implementation.local.ensemble import LocalEnsemble

@@ -1,13 +1,12 @@
 """Prepares a recipe's counterexample for replay: reorders connection losses and extracts the expected progress."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from zabcheck.model.recipes import collectors, service
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.checker import Id, Task
     from zabcheck.checker.counterexample.replay import ReplayedRun
 

@@ -3,6 +3,7 @@
 import queue
 import socket
 import time
+from collections.abc import Callable, Generator
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
@@ -17,8 +18,6 @@ from zabcheck.model.recipes import requests
 from zabcheck.model.recipes.service import Session
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Generator
-
     from kazoo.client import KazooClient
     from kazoo.protocol.states import WatchedEvent
 

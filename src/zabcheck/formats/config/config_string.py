@@ -4,6 +4,7 @@ It has one line per server, group and weight, followed by the version (``QuorumM
 ``QuorumHierarchical.toString``). Lines appear in the iteration order of Java's ``HashMap``.
 """
 
+from collections.abc import Collection
 from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -21,8 +22,6 @@ from zabcheck.model.configuration import Configuration
 from zabcheck.model.quorums import Hierarchical
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
-
     from zabcheck.formats.config.ensemble import EnsembleConfig
 
 CONFIG_NODE = "/zookeeper/config"

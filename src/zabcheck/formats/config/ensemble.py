@@ -1,11 +1,10 @@
 """Data classes for a parsed ensemble configuration, shared by the server, the validator and the reports."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from zabcheck.model.quorums import QuorumVerifier
 
 

@@ -6,6 +6,7 @@ and the last occurrence of a key wins. The only possible syntax error is a Unico
 """
 
 import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -15,7 +16,6 @@ from zabcheck.formats.text import refuse_wide_text
 from zabcheck.input_limits import CONFIG_FILE_SIZE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from pathlib import Path
 
 BLANKS = " \t\f"

@@ -9,6 +9,7 @@ The reader does not verify the digest or that every node has a parent. Snapshots
 applied while one is written, so a node may be newer than the zxid in the file name.
 """
 
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from struct import Struct
 from typing import TYPE_CHECKING, NamedTuple
@@ -19,8 +20,6 @@ from zabcheck.formats.jute import DEFAULT_LENGTH_LIMIT, JuteReader
 from zabcheck.formats.streams import snappy
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Iterator
-
     from zabcheck.formats.streams.source import Source
 
 

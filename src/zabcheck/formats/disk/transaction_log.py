@@ -14,6 +14,7 @@ disk out of order. It cannot be told from the loss of synced records, so it is r
 import re
 import sys
 from collections import deque
+from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from struct import Struct
@@ -26,7 +27,6 @@ from zabcheck.formats.jute import CHUNK_SIZE, MAX_BUFFER_SIZE
 from zabcheck.formats.transactions import TXN_HEADER
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from typing import BinaryIO
 
     from zabcheck.formats.streams.source import Source

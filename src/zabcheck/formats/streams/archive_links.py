@@ -1,10 +1,7 @@
 """Resolves the links in an archive among its members. No file outside the archive is ever opened."""
 
+from collections.abc import Iterator
 from posixpath import dirname, join, normpath
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 # The limit of Linux, after which a path is taken to be a loop.
 MAX_HOPS = 40

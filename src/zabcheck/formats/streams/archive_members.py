@@ -3,6 +3,7 @@
 import io
 import tarfile
 import zipfile
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from zabcheck.formats.errors import UnreadableError
@@ -10,8 +11,6 @@ from zabcheck.formats.streams.preview import COMPRESSION_BY_MAGIC, read_preview
 from zabcheck.formats.streams.source import CORRUPTION_ERRORS, escape_unprintable, source_from_bytes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from zabcheck.formats.streams.source import Source
 
 # The members are held in memory. Both limits leave room for a binary distribution of ZooKeeper.

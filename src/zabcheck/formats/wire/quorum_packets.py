@@ -5,6 +5,7 @@ snapshot to find the next packet (``LearnerHandler.run``, ``SerializeUtils.seria
 """
 
 import struct
+from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
@@ -14,8 +15,6 @@ from zabcheck.formats.java_compat import to_unsigned64
 from zabcheck.formats.streams.incremental import DecodeError, IncrementalDecoder
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     from zabcheck.formats.streams.incremental import Parser
 
 # The packet type constants of Leader.java.

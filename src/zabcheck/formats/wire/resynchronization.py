@@ -8,13 +8,10 @@ segment ends exactly where the imitation does.
 
 import re
 import struct
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 from zabcheck.formats import jute
 from zabcheck.formats.wire.quorum_packets import TYPE_NAMES
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # The types PROPOSAL, ACK, COMMIT, PING and INFORM, as 4-byte integers. Zero-width, because candidates may overlap.
 _PACKET_START = re.compile(rb"(?=\0\0\0[\x02-\x05\x08])")

@@ -1,15 +1,13 @@
 """The result of ``get_children()``. ZooKeeper guarantees no order, so the checker chooses one when code observes it."""
 
 import builtins
+from collections.abc import Callable, Iterable
 from functools import wraps
 from itertools import permutations
 from types import BuiltinFunctionType, FunctionType, MethodDescriptorType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from zabcheck.testing.kazoo.scheduler import StateHashable, get_scheduler
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
 
 # Every order of this many children is explored.
 MAX_PERMUTED_CHILDREN = 4

@@ -11,6 +11,7 @@ import sys
 import threading
 import time
 import timeit
+from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta
 from fractions import Fraction
 from functools import partial
@@ -40,8 +41,6 @@ from zabcheck.testing.kazoo.symbolic import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.testing.kazoo.zone import Variable
 
 # A lower bound of time.time(), in 2020, and the origin of time.monotonic(). It precedes every znode's ctime.

@@ -11,6 +11,7 @@ import random
 import sys
 import threading
 from collections import deque
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -21,7 +22,6 @@ from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler, of
 from zabcheck.testing.kazoo.synchronization import Condition, Event, Lock, RLock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from types import FrameType
 
 _NATIVE_LOCK, _NATIVE_RLOCK = type(threading.Lock()), type(threading.RLock())

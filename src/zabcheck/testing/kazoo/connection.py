@@ -8,6 +8,7 @@ import struct
 import sys
 from base64 import b64encode
 from collections import defaultdict
+from collections.abc import Callable
 from functools import partial
 from hashlib import sha1
 from traceback import walk_stack
@@ -42,8 +43,6 @@ from zabcheck.testing.kazoo.translation import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker import Answer
 
 # Watcher.Event.EventType

@@ -8,13 +8,10 @@ result is only formatted. Likewise, ``str(data, encoding)`` is redirected so tha
 import ast
 import dis
 import linecache
+from collections.abc import Iterator
 from functools import cache
 from itertools import islice
 from types import CodeType, FrameType
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 # builtin -> the name under which its replacement is added to `builtins`
 REDIRECTED_NAMES = {"int": "_zabcheck_int", "float": "_zabcheck_float", "str": "_zabcheck_str"}

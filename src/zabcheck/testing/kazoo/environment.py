@@ -1,5 +1,6 @@
 """The state of the Python environment in one replay of one client."""
 
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
@@ -10,8 +11,6 @@ from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError, NotE
 from zabcheck.testing.kazoo.zone import Variable, Zone
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.testing.kazoo.module_state import ModuleState
 
 _REJECTED_WRITE_ERRORS = (BadVersionError, NodeExistsError, NoNodeError, NotEmptyError)

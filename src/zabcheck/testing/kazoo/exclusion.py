@@ -2,6 +2,7 @@
 
 import dis
 import sys
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import partial
 from importlib.machinery import PathFinder
@@ -16,8 +17,6 @@ from zabcheck.testing.kazoo.source_lines import LIBRARY_PACKAGES
 from zabcheck.testing.kazoo.transitions import ClientState, KazooState, format_origin
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.testing.kazoo.tasks import Section
 
     Holder = tuple[ClientState, Section]

@@ -7,6 +7,7 @@ test it for equality and return it from ``__hash__``. It may not reduce it to a 
 
 import builtins
 import sys
+from collections.abc import Callable
 from datetime import timedelta
 from numbers import Number
 from types import FunctionType
@@ -20,7 +21,6 @@ from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, ge
 from zabcheck.testing.kazoo.source_lines import is_installed, is_user_frame, is_user_module
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from types import FrameType
 
 _hash, _id = hash, id

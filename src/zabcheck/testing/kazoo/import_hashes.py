@@ -7,6 +7,7 @@ import ast
 import inspect
 import linecache
 import sys
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from functools import cache
 from importlib.util import resolve_name
@@ -17,8 +18,6 @@ from zabcheck.checker import ContractError
 from zabcheck.testing.kazoo.source_lines import is_installed, is_user_module
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
-
     Namespace = dict[str, Any]
 
 STABLE_HASH_REMEDY = "use a hash that is the same in every process, such as zlib.crc32(text.encode())"

@@ -11,6 +11,7 @@ not exit at all. While a listener blocks, its client sends and receives nothing.
 
 import inspect
 from collections import Counter
+from collections.abc import Callable, Collection, Iterator
 from functools import cache, partial
 from itertools import product
 from typing import TYPE_CHECKING, Any
@@ -82,8 +83,6 @@ from zabcheck.testing.kazoo.transitions import (
 from zabcheck.testing.kazoo_release import require_supported_kazoo
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
-
     Function = Callable[..., object]
 
 

@@ -16,12 +16,13 @@ import operator
 import re
 import sys
 from collections import OrderedDict, defaultdict, deque
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from enum import Enum
 from functools import cache, lru_cache, partial
 from itertools import chain
 from types import CellType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from uuid import UUID
 
 from zabcheck.checker import ContractError
@@ -36,9 +37,6 @@ from zabcheck.testing.kazoo.snapshots import (
     SnapshotSet,
 )
 from zabcheck.testing.kazoo.source_lines import is_installed
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
 
 # The variables of these packages are not part of a client's state.
 UNTRACKED_PACKAGES = frozenset(

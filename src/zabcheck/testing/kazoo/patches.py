@@ -22,6 +22,7 @@ import sys
 import tempfile
 import threading
 import warnings
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import date, datetime
 from multiprocessing.context import BaseContext, DefaultContext
@@ -50,7 +51,6 @@ from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
 from zabcheck.testing.kazoo.snapshots import MISSING
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
     from types import FrameType
 
 

@@ -10,6 +10,7 @@ import pickle
 import sys
 import traceback
 from collections import deque
+from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import replace
 from functools import partial
@@ -65,8 +66,6 @@ from zabcheck.testing.kazoo.tasks import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.checker import Id
 
 # A client that needs more messages to reach a state is assumed not to terminate.

@@ -4,13 +4,11 @@ Containers are accessed through the methods of their built-in base class, so tha
 """
 
 import gc
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from itertools import batched, chain
 from operator import is_
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+from typing import Any
 
 # The value of a deleted key or an unset attribute.
 MISSING: Any = type("Missing", (), {})

@@ -1,11 +1,11 @@
 """Attributes requests and errors to lines of the user's code."""
 
 import sys
+from collections.abc import Iterable, Iterator
 from functools import cache
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
     from types import FrameType
 
 # Frames in these packages are skipped when an error is attributed to a source line.

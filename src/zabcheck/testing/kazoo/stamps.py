@@ -14,16 +14,14 @@ import math
 import re
 import sys
 import zlib
+from collections.abc import Callable
 from datetime import date, datetime
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from zabcheck.testing.kazoo.clock import make_datetime
 from zabcheck.testing.kazoo.environment import get_environment
 from zabcheck.testing.kazoo.symbolic import PLACEHOLDER_PATTERN, STORED, draw_number, reject_use
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 _TIME_OF_DAY = r"\d\d(?:[:.-]?\d\d){0,2}(?:[.,]\d+)?"
 # The whole of each text that `PLACEHOLDER_PATTERN` recognizes.

@@ -1,6 +1,7 @@
 """A znode's ``Stat`` as client code sees it. An operation whose result the model does not determine is refused."""
 
 import operator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
 
 from kazoo.protocol.states import ZnodeStat
@@ -17,8 +18,6 @@ from zabcheck.model.recipes.znodes import (
 from zabcheck.testing.kazoo.scheduler import StateHashable, UnexplorableCode, get_scheduler
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.model.recipes.requests import Node
 
 _ORDERINGS = ("lt", "le", "gt", "ge")

@@ -1,6 +1,7 @@
 """Records what a thread stores in variables that other threads can see, so that a counterexample shows a race."""
 
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -8,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 from zabcheck.testing.kazoo.source_lines import is_user_frame, is_user_module
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
     from types import FrameType
 
     from greenlet import greenlet

@@ -11,6 +11,7 @@ import operator
 import re
 import struct
 import sys
+from collections.abc import Callable
 from fractions import Fraction
 from itertools import count
 from pathlib import Path
@@ -26,8 +27,6 @@ from zabcheck.testing.kazoo.source_lines import locate_user_line
 from zabcheck.testing.kazoo.state_hash import hash_running_state
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from zabcheck.testing.kazoo.zone import Bound, Variable
 
 CLOCK, RANDOM = "a clock reading", "a random number"

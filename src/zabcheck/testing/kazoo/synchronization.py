@@ -1,14 +1,12 @@
 """Replacements for the standard locks, events, conditions and queues, which block on the cooperative scheduler."""
 
 from collections import deque
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable
+from typing import Any
 
 from greenlet import getcurrent, greenlet
 
 from zabcheck.testing.kazoo.scheduler import get_scheduler, offer_switch
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 class Lock:

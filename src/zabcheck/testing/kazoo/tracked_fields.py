@@ -6,6 +6,7 @@ The search follows names through the code, so it can miss a field. That is sound
 import queue
 import sys
 from collections import defaultdict
+from collections.abc import Callable, Iterator
 from functools import partial
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import TYPE_CHECKING, Any
@@ -15,8 +16,6 @@ from zabcheck.testing.kazoo.module_state import is_untracked
 from zabcheck.testing.kazoo.stat import UntrackedFieldError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
-
     from zabcheck.model.recipes.tree import Tree
 
 # The fields behind each attribute of kazoo's ZnodeStat, and those that kazoo's recipes read.

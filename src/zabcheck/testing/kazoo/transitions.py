@@ -6,6 +6,7 @@ a thread at once only if nothing else could happen to its client first; a fault 
 The names and docstrings of the transitions are shown to users.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -53,8 +54,6 @@ from zabcheck.testing.kazoo.tasks import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from zabcheck.model.recipes.tree import Change, Leader
 
 # Fairness is per transition instance, so each thread has its own. Threads beyond this number share instances.

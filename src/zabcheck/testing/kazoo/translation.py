@@ -1,9 +1,10 @@
 """Translates kazoo's requests to the model's, and the model's answers to kazoo's results."""
 
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kazoo import exceptions
 from kazoo.protocol import serialization as wire
@@ -16,9 +17,6 @@ from zabcheck.testing.kazoo.children import ChildList
 from zabcheck.testing.kazoo.scheduler import UnexplorableCode, get_scheduler
 from zabcheck.testing.kazoo.stamps import mark_data
 from zabcheck.testing.kazoo.stat import build_stat, decode_data, encode_data
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 KAZOO_ERRORS = {
     "NoNode": exceptions.NoNodeError,

@@ -1,6 +1,7 @@
 """Faults, the points in a client's code at which they are injected, and their choice for each round."""
 
 from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING
@@ -8,7 +9,6 @@ from typing import TYPE_CHECKING
 from kazoo.protocol.states import KazooState
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
     from random import Random
 
 # Only this many iterations of a loop get faults. A client that exceeds them is taken to be polling.

@@ -3,18 +3,16 @@
 import socket
 import threading
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
 from time import monotonic, sleep
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from kazoo.client import KazooClient
 from kazoo.protocol.states import KazooState
 
 from zabcheck.conformance.recipes.driver import CONNECT_TIMEOUT, SILENT_LOGGER, stop_client
 from zabcheck.testing.live.faults import MAX_VISITS, Fault, FaultKind, Phase, Point
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # All durations are in seconds.
 POLL_INTERVAL = 0.005

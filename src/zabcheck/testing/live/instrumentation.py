@@ -3,10 +3,11 @@
 import sys
 import threading
 import time
+from collections.abc import Callable
 from functools import wraps
 from random import Random
 from time import sleep
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from weakref import WeakKeyDictionary
 
 from kazoo.client import KazooClient
@@ -20,9 +21,6 @@ from kazoo.protocol.states import KeeperState
 from zabcheck.testing.live.faults import Phase
 from zabcheck.testing.live.injection import FaultInjector, MonitorClient
 from zabcheck.testing.live.locations import is_user_file, locate_caller
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # All durations are in seconds.
 # Random delays before requests vary the interleaving.

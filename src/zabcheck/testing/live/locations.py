@@ -6,6 +6,7 @@ import sys
 import sysconfig
 import threading
 import traceback
+from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,6 @@ import kazoo
 import zabcheck
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
     from types import FrameType
 
 _STANDARD_LIBRARY = sysconfig.get_path("stdlib")

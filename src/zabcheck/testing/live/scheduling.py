@@ -1,19 +1,17 @@
 """Starts the processes of a round, resumes them in turn when they pause, and detects deadlocks."""
 
 import multiprocessing
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from multiprocessing.connection import wait
 from time import monotonic
-from typing import TYPE_CHECKING, Self
+from typing import Self
 
 from zabcheck.checker import UsageError
 from zabcheck.testing.live import client_process
 from zabcheck.testing.live.client_process import ClientPlan, ClientReport, Command, Ending, Notice
 from zabcheck.testing.live.injection import close_session
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 # All durations are in seconds.
 PROBE_INTERVAL = 0.3
