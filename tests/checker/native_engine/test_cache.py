@@ -18,6 +18,7 @@ from tests.checker.agreement import facts, native, needs_core
 from zabcheck.checker import Limits, Model, Options, check, option, require
 from zabcheck.checker.exploration.problem import Problem
 from zabcheck.checker.native_engine.persistence.cache import CacheSection
+from zabcheck.checker.native_engine.persistence.loaded_code import hash_shipped_code
 from zabcheck.checker.native_engine.persistence.tables import make_table_key
 from zabcheck.model import MODEL_NAMES, models, shipped
 from zabcheck.model.examples import two_phase_commit
@@ -105,6 +106,12 @@ def test_second_run_has_no_misses(own_cache: Path) -> None:
     assert second.evaluations == 0
     assert facts(first) == facts(second) == facts(native(TWO_PHASE_COMMIT, SCOPE))
     assert len(list_cache_files(own_cache)) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["zookeeper", "failover", "zab", "fle"])
+def test_the_main_models_can_be_cached(name: str) -> None:
+    assert hash_shipped_code(shipped(name)) is not None
 
 
 def test_no_cache_option_writes_no_files(own_cache: Path) -> None:
