@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from zabcheck.traces.membership.members import RecordedEnsemble
 
 WRITES_DIGESTS = "since 3.6.0"  # ZOOKEEPER-3150
+IGNORES_SUFFIXES = "up to 3.5.x"  # ``Util.getZxidFromName``
 # Stands in for an unknown release, so that an empty last log does not pass.
 OLDER_RELEASE = "3.8.6"
 
@@ -55,12 +56,27 @@ def predict_recoveries(
     expects_snapshots = len(members.sids) < 2 or any(each.snapshots for each in directories.values())
     for server, directory in sorted(directories.items()):
         recovery = predict_next_start(server, directory, members, histories, loads.get(server))
-        if directory.snapshots or directory.epochs:
+        if reason := _explain_ignored_snapshot(recovery, members):
+            failure = StartFailure.SNAPSHOT
+            yield Recovery(server, failure=failure, file=recovery.snapshot, reason=reason, is_certain=False)
+        elif directory.snapshots or directory.epochs:
             yield recovery
         elif damaged := next(((log.name, log.damage) for log in directory.logs if log.damage), None):
             yield replace(fail_at_log(Recovery(server), *damaged), is_certain=False)
         elif directory.logs and expects_snapshots:
             yield replace(recovery, is_certain=False)
+
+
+def _explain_ignored_snapshot(recovery: Recovery, members: RecordedEnsemble) -> str | None:
+    """Return why the requested release would not load the predicted snapshot, as after a rollback."""
+    is_old = (
+        members.is_release_given
+        and members.release != FIXED
+        and is_in_ranges(members.release, IGNORES_SUFFIXES)
+    )
+    if is_old and recovery.snapshot and recovery.snapshot.count(".") > 1:
+        return f"{recovery.snapshot}: ZooKeeper {members.release} ignores compressed snapshots"
+    return None
 
 
 def predict_next_start(
