@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.archive_members import is_packed, read_members
-from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, Kind
+from zabcheck.traces.ingest.marks import MARKS, Kind
 from zabcheck.traces.ingest.settings import BACKUP_NAME_PATTERN, DATA_FOLDER
 from zabcheck.traces.ingest.unread_logs import CONTROL_PATTERN, SAMPLE_BYTES
 
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from zabcheck.formats.streams.source import Source
 
 ARCHIVE_NAME_PATTERN = re.compile(MARKS[Kind.ARCHIVE].name)
-TAR_NAME_PATTERN = re.compile(r"\.(?:tar|t[gbxl]z2?|tzst)(?:\.|$)", re.IGNORECASE)
 
 
 class Content(Enum):
@@ -61,11 +60,6 @@ def find_missed_content(
     data_folders: Mapping[PurePosixPath, Sequence[Source]],
 ) -> set[Content]:
     """Return what the recording lacks without an archive, given the files of each folder that was read."""
-    is_named_text_log = LOG_NAME_PATTERN.search(archive.basename) and not TAR_NAME_PATTERN.search(
-        archive.basename
-    )
-    if is_named_text_log:
-        return set()  # `UnreadFiles` decides whether it is a server's
     members = read_members(archive)
     content = {Content.UNKNOWN} if members is None else set(map(classify, members)) - {Content.NOTHING}
     if content and _is_copy(PurePosixPath(archive.name), members, data_folders):

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.preview import read_preview
 from zabcheck.formats.streams.source import source_from_bytes
-from zabcheck.formats.text import WideTextError, has_wide_log_lines
+from zabcheck.formats.text import WideTextError, has_binary_data, has_wide_log_lines
 from zabcheck.traces.ingest.marks import LOG_NAME_PATTERN, MARKS, WINDOW_BYTES, Kind
 from zabcheck.traces.readers.logs.chunks import read_chunks
 from zabcheck.traces.readers.logs.files import ServerLog
@@ -111,7 +111,7 @@ class UnreadFiles:
 
     def _may_be_log(self, source: Source, preview: Preview) -> bool:
         """Return whether a file without a decodable log line may be a log. Less suffices if its server has none."""
-        if preview.content or (preview.is_complete and source.size is not None):
+        if preview.content or (preview.is_complete and (source.size is not None or source.progress.total)):
             with ServerLog.from_source(source_from_bytes(source.name, preview.content)).open() as decoded:
                 head = decoded.read(SAMPLE_BYTES) or preview.content
         else:
@@ -124,7 +124,7 @@ class UnreadFiles:
             return not (is_text and is_quiet)
         owner, name = self._owners.find_owner(source.name), source.basename
         is_log, names_product = LOG_NAME_PATTERN.search(name), PRODUCT_NAME_PATTERN.search(name)
-        is_opaque = preview.compression and not preview.content
+        is_opaque = preview.compression and not (preview.content or preview.is_complete)
         if owner in self._logs or (owner is None and self._logs):
             if is_opaque and COMPRESSED_SUFFIX_PATTERN.search(name):
                 return bool(names_product or LOG_WORD_PATTERN.search(name))
@@ -139,7 +139,10 @@ class UnreadFiles:
 def _has_log_lines(source: Source) -> bool:
     """Return whether the start of a damaged or compressed file has a line of a server's log."""
     start = source_from_bytes(source.name, read_preview(source, SAMPLE_BYTES).content)
-    return any(line.wall is not None for line in ServerLog.from_source(start).read_outline())
+    try:
+        return any(line.wall is not None for line in ServerLog.from_source(start).read_outline())
+    except WideTextError:
+        return True
 
 
 def _find_last_time(logs: Iterable[ServerLog]) -> float:
@@ -159,6 +162,8 @@ def _describe_unread_end(log: ServerLog) -> str | None:
             tail = stream.read(SAMPLE_BYTES)
         else:
             tail = b"".join(deque(read_chunks(stream), 2))[-SAMPLE_BYTES:]
+    if has_binary_data(tail):
+        return None  # reported when the log is parsed
     # Every second byte of UTF-16 is NUL. A complete line of UTF-8 may be in any language.
     is_terminated = tail.endswith(b"\n") and not tail.endswith(b"\0\n")
     if not is_terminated and len(NON_TEXT_PATTERN.findall(tail[-256:])) > 100:

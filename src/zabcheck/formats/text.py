@@ -21,6 +21,14 @@ class WideTextError(UnreadableError):
         super().__init__(name, None, f"{subject} is UTF-16 or UTF-32 text", hint=hint)
 
 
+class BinaryDataError(UnreadableError):
+    """A log has data other than text, which may replace or hide some lines."""
+
+    def __init__(self, name: str) -> None:
+        hint = "copy the log again, or remove that part"
+        super().__init__(name, None, "a part of the log is NUL bytes or binary data", hint=hint)
+
+
 def decode(content: bytes, errors: str = "replace") -> str:
     return content.decode(ENCODING, errors)
 
@@ -39,3 +47,8 @@ def refuse_wide_text(name: str, head: bytes) -> None:
 def has_wide_log_lines(content: bytes) -> bool:
     """Return whether any part of a log is in UTF-16 or UTF-32, as after ``>>`` in Windows PowerShell 5."""
     return b"\0" in content and bool(_WIDE_TIME_PATTERN.search(content))
+
+
+def has_binary_data(content: bytes) -> bool:
+    """Return whether a part of a log is not text. A line may quote a few control characters that a client has sent."""
+    return b"\0" in content and sum(map(content.count, range(7))) > 16

@@ -203,6 +203,8 @@ UNRELATED = {
     "._zookeeper.log.gz": b"\0\5\x16\7\0\2\0\0Mac OS X",
     ".zookeeper.log.swp": b"b0VIM 8.2\0\0\0",
     "dmesg.log.gz": b"",
+    "kern.log.2.xz": xz(b""),
+    "zookeeper.log.1.gz": gzip.compress(b""),
     "dmesg.log.xz": xz(b"04:05:00 eth0: link up\n"),
     "zookeeper_gclog.log.xz": xz(b"GC"),
     "zookeeper.jar": b"PK\3\4\0",
@@ -238,8 +240,7 @@ def test_current_file_stays_last_after_a_clock_step(home):
 
 DAMAGED_ENDS = {
     "CR after LF": HEALTHY + b"\tat x\n" * 4000 + OUTAGE.replace(b"\n", b"\r"),
-    "gzip after text": HEALTHY + gzip.compress(OUTAGE),
-    "NUL": HEALTHY + bytes(500),
+    "another encoding": HEALTHY + bytes(range(128, 256)),
     "one line": HEALTHY + OUTAGE.replace(b"\n", b" "),
 }
 
@@ -251,6 +252,16 @@ def test_unread_end_matters_only_in_the_newest_log(form, home):
     assert describe_unusable(home).startswith(f"{home}/zookeeper.log: the end of the log has ")
     rotate(home, "", ROUTINE)
     assert validate(home.parent).status is Status.HEALTHY
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("data", [gzip.compress(OUTAGE), bytes(500)], ids=["gzip", "NUL"])
+@pytest.mark.parametrize("rest", [b"", b"\n" + ROUTINE], ids=["end", "middle"])
+def test_binary_data_matters_in_any_part_of_a_log(data, rest, home):
+    (home / "zookeeper.log").write_bytes(HEALTHY + data + rest)
+    assert describe_unusable(home).startswith(f"{home}/zookeeper.log: ")
+    rotate(home, "", ROUTINE)
+    assert describe_unusable(home).startswith(f"{home}/zookeeper.log.1: ")
 
 
 @pytest.mark.slow

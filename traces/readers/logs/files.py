@@ -2,7 +2,7 @@
 
 import io
 from collections.abc import Callable, Container, Iterable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, islice, pairwise
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Literal
 
 from zabcheck.formats.errors import UnreadableError
 from zabcheck.formats.streams.source import CHUNK_SIZE, Source
-from zabcheck.formats.text import WideTextError, has_wide_log_lines
+from zabcheck.formats.text import BinaryDataError, WideTextError, has_binary_data, has_wide_log_lines
 from zabcheck.traces.readers.logs.chunks import open_reversed, read_chunks
 from zabcheck.traces.readers.logs.layout import DEFAULT_LAYOUT
 from zabcheck.traces.readers.logs.lines import LayoutCache, LineParser, LogLine, parse_lines, read_log_lines
@@ -89,7 +89,9 @@ class ServerLog(Source):
         return last.wall if last else None
 
     def _read_scan(self) -> Iterator[LogLine]:
-        return self.scan.read() if self.scan else chain.from_iterable(self.scan_file())
+        # The text around binary data is still used, since a power loss leaves NUL bytes. `scan` keeps the error.
+        with suppress(BinaryDataError):
+            yield from self.scan.read() if self.scan else chain.from_iterable(self.scan_file())
 
     def _parse_file(self, classes: Container[bytes] | None) -> Iterator[LogLine]:
         parser = LineParser(self.name, LayoutCache(self.layouts), classes, self.origins)
@@ -99,18 +101,24 @@ class ServerLog(Source):
 
     def scan_file(self) -> Iterator[list[LogLine]]:
         """Yield the result of `scan_chunks` for the whole file, with the lines of all its servers."""
+        is_damaged = False
+
+        def examine(chunk: bytes) -> bytes:
+            """The parser would skip what is not text, as it does any line without a header."""
+            nonlocal is_damaged
+            if has_wide_log_lines(chunk):
+                raise WideTextError(self.name, is_partly=True)
+            is_damaged = is_damaged or has_binary_data(chunk)
+            return chunk
+
         with ExitStack() as resources:
             chunks, renumber = self._open_chunks(resources)
             for lines in scan_chunks(
-                map(self._refuse_wide_lines, chunks), self.name, LayoutCache(self.layouts), self.origins
+                map(examine, chunks), self.name, LayoutCache(self.layouts), self.origins
             ):
                 yield list(map(renumber, lines))
-
-    def _refuse_wide_lines(self, chunk: bytes) -> bytes:
-        """The parser would skip them, as it does any line without a header."""
-        if has_wide_log_lines(chunk):
-            raise WideTextError(self.name, is_partly=True)
-        return chunk
+        if is_damaged:
+            raise BinaryDataError(self.name)
 
     def _open_chunks(self, resources: ExitStack) -> tuple[Iterator[bytes], Callable[[LogLine], LogLine]]:
         """Return the chunks in chronological order, and a function that gives a line its number in the file."""

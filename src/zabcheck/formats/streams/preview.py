@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 COMPRESSION_BY_MAGIC = {
     b"\x1f\x8b": "gzip",
     b"\xfd7zXZ\0": "xz",
+    b"\x5d\0\0": "lzma",
     b"BZh": "bzip2",
     b"\x28\xb5\x2f\xfd": "zstd",
     b"\x04\x22\x4d\x18": "lz4",
