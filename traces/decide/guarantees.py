@@ -76,7 +76,7 @@ def _decide_archive(outcome: Outcome) -> Outcome:
         outcome = outcome.add_problems(Problem(ProblemKind.BEHIND_ARCHIVE))
         return replace(outcome, earlier_archive=replace(archive, verdict="lost"))
     # After a split brain, the commits may have survived on only one side.
-    is_doubted = outcome.has_possible_loss or outcome.safety == "unsafe"
+    is_doubted = outcome.has_possible_loss or outcome.safety == "unsafe" or archive.has_own_loss
     is_kept = all(evidence) and not (is_doubted or _may_be_violated(FIRST_GUARANTEE, outcome))
     return replace(outcome, earlier_archive=replace(archive, verdict="survived" if is_kept else "undecided"))
 

@@ -1,6 +1,7 @@
 """Tells the earlier of two archives of an ensemble from the later one, by the times of their probes.
 
-The earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state.
+The earlier archive supplies only copies of the disks, and probes. Its logs and configuration describe a past state,
+so they are validated apart, to find out whether it had already lost a commit.
 """
 
 from collections.abc import Mapping, Sequence
@@ -38,6 +39,7 @@ class Archive:
     time: float | None  # of its last probe, in UTC
     read_errors: Sequence[str]
     has_one_list: bool  # whether all its configurations have the same servers
+    sources: Sequence[Source]  # all its files, also those that `files` omits
 
     def precedes(self, other: Archive) -> bool:
         """Return whether the other archive is a later one of the same servers."""
@@ -87,7 +89,7 @@ def _is_inside(path: str, folder: str) -> bool:
 
 def _read_archive(root: str, sources: Sequence[Source]) -> Archive:
     errors: list[str] = []
-    inside = check_and_drop_markers((each for each in sources if _is_inside(each.name, root)), [], [])
+    inside = [*check_and_drop_markers((each for each in sources if _is_inside(each.name, root)), [], [])]
     files = discover_files(list(filter(_is_used, inside)), errors)
     ensembles = select_latest_ensembles(read_config_files(files.configurations, errors))
     reports = files.probes
@@ -100,6 +102,7 @@ def _read_archive(root: str, sources: Sequence[Source]) -> Archive:
         max(times, default=None),
         errors,
         len(ensembles) == 1 and not files.standalone_configs,
+        inside,
     )
 
 

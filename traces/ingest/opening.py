@@ -87,10 +87,41 @@ def open_recording(
     read_errors: list[str] = []
     notes: list[str] = []
     found = _find_files(names, read_errors, notes, allow_bundled=allow_bundled)
-    files = found.files
-    has_evidence = not files.is_empty or (allow_jepsen and files.jepsen_histories)
+    has_evidence = not found.files.is_empty or (allow_jepsen and found.files.jepsen_histories)
     if not has_evidence:
-        raise _make_empty_input_error(names, files, read_errors)
+        raise _make_empty_input_error(names, found.files, read_errors)
+    return _open_found(
+        found,
+        names,
+        read_errors,
+        notes,
+        release=release,
+        configuration=configuration,
+        locks=locks,
+        redaction=redaction,
+    )
+
+
+def open_archive(archive: Archive) -> OpenRecording:
+    """Open an earlier archive as a recording of its own."""
+    read_errors: list[str] = []
+    files = discover_files(list(archive.sources), read_errors)
+    found = _FoundFiles(files, None, may_lack_files=False, unfinished_files=(), read_disks=[])
+    return _open_found(found, [], read_errors, [])
+
+
+def _open_found(
+    found: _FoundFiles,
+    names: list[str],
+    read_errors: list[str],
+    notes: list[str],
+    *,
+    release: str | None = None,
+    configuration: str | None = None,
+    locks: Iterable[str] = (),
+    redaction: Redactor | None = None,
+) -> OpenRecording:
+    files = found.files
     files.logs.update({sid: chain_successive_logs(groups) for sid, groups in files.logs.items()})
     if files.is_synthetic:
         notes.append(SYNTHETIC_NOTE)

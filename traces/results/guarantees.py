@@ -105,5 +105,7 @@ class ArchiveComparison:
     """whether the last history has that transaction; ``None`` if that is unknown"""
     is_tree_continued: bool | None = None
     """whether the last tree follows from the archive's trees; likewise"""
+    has_own_loss: bool = False
+    """whether the archive alone shows or suggests a loss"""
     is_only_evidence: bool = False
     """whether the logs could not show a loss, so that a pass covers only the archive's writes"""

@@ -95,4 +95,6 @@ def _bound_commits(archive: EarlierArchive, disks: Mapping[int, DiskHistory]) ->
 
 def _is_complete(disk: DiskHistory) -> bool:
     """Return whether the end of a disk is known. A copy of a running server may end within a record."""
-    return bool(disk.contiguous_ranges) and all(log.is_torn or not log.damage for log in disk.directory.logs)
+    logs = disk.directory.logs
+    # ZooKeeper creates a log only to write a record, so an empty one has lost at least that.
+    return bool(logs and logs[-1].runs) and all(log.is_torn or not log.damage for log in logs)
