@@ -129,7 +129,7 @@ def describe_log_limit(outcome: Outcome) -> str:
             "would look the same"
         )
     if outcome.blind_spot:
-        return "the recording has no server log, and without one a lost write looks like a discarded proposal"
+        return "no server log shows the leader change, so a lost write would look like a discarded proposal"
     return ""
 
 
@@ -158,6 +158,8 @@ def describe_archive(archive: ArchiveComparison) -> str:
         reason = "the later archive lacks the transaction logs since then"
     elif not archive.is_tree_continued:
         reason = "the earlier data trees differ, or no log leads from them to the later one"
+    elif archive.has_own_loss:
+        reason = "that archive may already have lost commits; validate it alone"
     else:
         return f"the later disks have everything that was {subject}, but see the other problems"
     return f"undecided whether everything that was {subject} has survived: {reason}"

@@ -6,8 +6,8 @@ overwrites the log. Without any INFO log, the same is true of every leader chang
 discarded proposal.
 
 Such a recording does not pass, unless the commits of an earlier archive have survived. Neither does one whose INFO logs
-all begin at a start after the last change, since all servers may have restarted. Other overwritten logs, as after a
-rolling restart, only limit the time that a pass covers.
+all begin at a start after the last change, or all end before it, since all servers may have restarted. Other
+overwritten logs, as after a rolling restart, only limit the time that a pass covers.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -58,7 +58,7 @@ def add_blind_spots(
     restarts = [each for each in undecided if each.is_full_restart]
     # Some server runs through the last change of a rolling restart or a failover, and its log shows that.
     late = _find_overwritten_logs(views, voters, changes[-1:]) if changes[-1] in undecided else None
-    if not with_info:
+    if not with_info or (changes[-1] in undecided and _do_logs_end_before(changes[-1], views)):
         problem = Problem(ProblemKind.NO_INFO_LOG, outcome.silent_servers)
     elif overwritten := _find_overwritten_logs(views, voters, restarts):
         problem = Problem(ProblemKind.OVERWRITTEN_LOGS, overwritten.servers)
@@ -71,6 +71,13 @@ def add_blind_spots(
     if (archive := outcome.earlier_archive) and archive.verdict == "survived":
         return replace(outcome, earlier_archive=replace(archive, is_only_evidence=True))
     return outcome.add_problems(problem)
+
+
+def _do_logs_end_before(change: LeaderChange, views: Sequence[Mapping[int, ServerHistory]]) -> bool:
+    """Return whether every INFO log ends in an earlier epoch, so that only probes or disks show the change."""
+    histories = [history for view in views for history in view.values() if history.logs_info]
+    epochs = [max(period.epoch or 0 for period in history.periods) for history in histories]
+    return bool(epochs) and not change.time and all(0 < epoch < change.epoch for epoch in epochs)
 
 
 def _find_overwritten_logs(

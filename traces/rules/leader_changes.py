@@ -76,7 +76,7 @@ class LeaderChanges(Rule):
             self._with_replies.add(get_epoch(event.zxid))
 
     def list_epochs(self) -> list[Epoch]:
-        """Return the established epochs that the logs or the disks show, in order."""
+        """Return the established epochs that the logs, the disks or the probes show, in order."""
         order, shown = self._order, set[int]()
         if not order.has_reused_numbers:  # a disk does not show to which use of a number its records belong
             archive = self.context.inventory.earlier_archive
@@ -84,6 +84,7 @@ class LeaderChanges(Rule):
             for disk in self._disk_rule.get_final_histories().values():
                 zxids = (*(last.zxid for _, last in disk.contiguous_ranges), *disk.snapshot_zxids)
                 shown |= {get_epoch(zxid) for zxid in zxids if get_counter(zxid)}
+            shown |= {get_epoch(each.zxid) for each in self.context.inventory.reports.values() if each.zxid}
             for _, history in order.list_initial_histories():
                 shown |= {history.epoch, get_epoch(history.zxid)} if history.zxid else {history.epoch}
         unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})

@@ -169,7 +169,8 @@ class Witnesses(Rule):
 
     def _on_notified(self, event: Notified) -> None:
         last = self._get_last(event)
-        if event.state == "leading":
+        # A leader of round 1 was elected by servers that had just started, so a late joiner belongs to their restart.
+        if event.state == "leading" and event.round != 1:
             self._found_leader.add(event.server or 0)
         is_own = event.sender == event.server == event.leader and event.state == "looking"
         if is_own and last.epoch is None and last.has_ended and not (last.has_gap or is_unset(event.epoch)):
@@ -307,7 +308,11 @@ class Witnesses(Rule):
         """
         passages = [each for each in self._passages[epoch] if each[1].epoch or each[2].epoch == epoch]
         voters = set(self.members.for_zxid(UNSET).voters)
-        return all(before.has_restart for sid, before, _ in passages if sid in voters) and (
-            any(after.has_elected and after.epoch == epoch for _, _, after in passages)
-            or {sid for sid, _, _ in passages} >= voters
+        if any(
+            sid in voters and not (before.has_restart or before.lacks_lines) for sid, before, _ in passages
+        ):
+            return False
+        restarted = {sid: after for sid, before, after in passages if before.has_restart}
+        return restarted.keys() >= voters or any(
+            after.has_elected and after.epoch == epoch for after in restarted.values()
         )
