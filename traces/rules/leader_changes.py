@@ -30,6 +30,7 @@ from zabcheck.traces.results.guarantees import (
 )
 from zabcheck.traces.results.incident import format_log_time
 from zabcheck.traces.results.location import is_from_text_log
+from zabcheck.traces.results.server_reports import ServerMode
 from zabcheck.traces.rules.base import Rule
 from zabcheck.traces.rules.epoch_order import Epoch
 from zabcheck.traces.rules.witnesses import Witnesses
@@ -76,7 +77,7 @@ class LeaderChanges(Rule):
             self._with_replies.add(get_epoch(event.zxid))
 
     def list_epochs(self) -> list[Epoch]:
-        """Return the established epochs that the logs, the disks or the probes show, in order."""
+        """Return the established epochs that the logs, the disks or a leader's probe show, in order."""
         order, shown = self._order, set[int]()
         if not order.has_reused_numbers:  # a disk does not show to which use of a number its records belong
             archive = self.context.inventory.earlier_archive
@@ -84,7 +85,8 @@ class LeaderChanges(Rule):
             for disk in self._disk_rule.get_final_histories().values():
                 zxids = (*(last.zxid for _, last in disk.contiguous_ranges), *disk.snapshot_zxids)
                 shown |= {get_epoch(zxid) for zxid in zxids if get_counter(zxid)}
-            shown |= {get_epoch(each.zxid) for each in self.context.inventory.reports.values() if each.zxid}
+            probes = self.context.inventory.reports.values()
+            shown |= {get_epoch(each.zxid) for each in probes if each.zxid and each.mode is ServerMode.LEADER}
             for _, history in order.list_initial_histories():
                 shown |= {history.epoch, get_epoch(history.zxid)} if history.zxid else {history.epoch}
         unlogged = map(Epoch, shown - {epoch.number for epoch in order.epochs})

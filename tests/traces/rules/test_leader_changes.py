@@ -236,7 +236,8 @@ def test_an_undecided_archive_is_no_pass(recordings):
     outcome = validate([recordings / "purged-restore/before", recordings / "purged-restore/after"])
     assert (outcome.status, outcome.earlier_archive.verdict) == ("inconclusive", "undecided")
     assert (list_verdicts(outcome), outcome.holds("P1s")) == ({2: "undecided", 3: "holds"}, False)
-    assert "The earlier archive's commits are not confirmed" in format_screen(outcome)
+    assert outcome.leader_changes[0].is_full_restart
+    assert "has survived: no file shows how epoch 2 began" in format_screen(outcome)
 
 
 @pytest.mark.slow
