@@ -31,6 +31,7 @@ def encode_json_lines(entries):
     return "".join(json.dumps(entry) + "\n" for entry in entries).encode()
 
 
+@pytest.mark.usefixtures("without_blind_spots")
 def test_seeds_are_accepted():
     capture = seeds.read_written_files(seeds.build_capture().save) | {"zoo.cfg": seeds.ZOO_CFG}
     events = {"events.jsonl": encode_json_lines(seeds.list_event_logs()[0]), "zoo.cfg": seeds.ZOO_CFG}
