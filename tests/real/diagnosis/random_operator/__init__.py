@@ -21,14 +21,14 @@ the run is not scored:
 - No disk has the transaction, and no epoch has followed.
 - No loss was observed, but a leader's state could not be read.
 
-The scores in docs/accuracy.md are those of 58 runs on releases from 3.6.4 to 3.10.0, from the seed 147100. They are
-held out, except that the rule on a snapshot's sessions was derived from 147139. A run is *sound* if it has no loss and
-ends with equal trees. *Default logging* is the copy whose logs begin at each server's last start.
+The scores in docs/accuracy.md are those of 19 held-out runs on releases from 3.6.4 to 3.10.0, with the seeds 149500 to
+149511, 149600 to 149604, 149642 and 149643. A run is *sound* if it has no loss and ends with equal trees. *Default
+logging* is the copy whose logs begin at each server's last start.
 
 The operator causes no power loss, partitions, clock steps or standalone servers. The other results are:
 
 - In no run does `CommittedSurvives` hold at a leader change that lost a write, and no loss is reported falsely.
-- With logs that begin after the last election, a loss can pass, but none of the 17 whose writes are still on a disk.
+- With logs that begin after the last election, a loss can pass, but neither of the 2 whose writes are still on a disk.
 - With `--restarts` (8 seeds from 146800) and default logging, the 4 rolling restarts pass, and the 4 restarts of all
   servers are inconclusive. With an earlier archive, all 8 pass.
 """
