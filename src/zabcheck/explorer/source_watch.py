@@ -1,9 +1,10 @@
 """Detects that a model differs from the modules and data files that it was loaded from."""
 
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING
@@ -35,7 +36,7 @@ class SourceWatch:
     def record(self) -> Iterator[None]:
         """Also watch the modules that the block imports, and the files that the model opens in it."""
         try:
-            with observe_accesses(self._add_input):
+            with observe_accesses(partial(self._add_input, threading.get_ident())):
                 yield
         finally:
             self._add_new_modules()
@@ -49,8 +50,9 @@ class SourceWatch:
                     "To keep your trace, append the part of this URL that starts with # to the new URL."
                 )
 
-    def _add_input(self, access: Access) -> None:
-        if access.is_model_input:
+    def _add_input(self, thread: int, access: Access) -> None:
+        """Ignore other threads, which do not run the model."""
+        if thread == threading.get_ident() and access.is_model_input:
             self._add_file(Path(access.path).absolute())
 
     def _add_file(self, file: Path) -> None:
