@@ -10,6 +10,8 @@ ENCODING = "utf-8-sig"
 _WIDE_START_PATTERN = re.compile(rb"\xff\xfe|(?:\0\0)?\xfe\xff|\0{0,3}(?:[\t-~]\0(?:\0\0)?){7}")
 # A time of day with such padding.
 _WIDE_TIME_PATTERN = re.compile(rb":\0{1,3}\d\0{1,3}\d\0{1,3}:\0{1,3}\d\0{1,3}\d")
+# A longer run of NULs than a quoted request has, or a NUL and then bytes that are not UTF-8, in one line.
+_BINARY_PATTERN = re.compile(r"\0(?:\0{31}|[^\0\n\udc80-\udcff]*+[\udc80-\udcff])")
 
 
 class WideTextError(UnreadableError):
@@ -50,5 +52,8 @@ def has_wide_log_lines(content: bytes) -> bool:
 
 
 def has_binary_data(content: bytes) -> bool:
-    """Return whether a part of a log is not text. A line may quote a few control characters that a client has sent."""
-    return b"\0" in content and sum(map(content.count, range(7))) > 16
+    """Return whether a part of a log is not text.
+
+    NUL alone shows nothing: ZooKeeper logs the first bytes of a multi as its path, but encodes them as text.
+    """
+    return b"\0" in content and bool(_BINARY_PATTERN.search(decode(content, "surrogateescape")))

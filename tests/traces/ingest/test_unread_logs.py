@@ -265,6 +265,17 @@ def test_binary_data_matters_in_any_part_of_a_log(data, rest, home):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("path", ["\0", "\0\ufffd\ufffd\ufffd\ufffd\0\0\0\2/a\0\0"], ids=["create", "check"])
+def test_the_bytes_that_zookeeper_logs_as_the_path_of_a_multi_are_text(path, home):
+    line = (
+        "2026-03-01 04:00:30,000 [myid:1] - TRACE [main:ZooTrace@90] - :Psessionid:0x1 type:multi cxid:0x4 "
+        f"zxid:0xfffffffffffffffe txntype:unknown reqpath:{path}\n"
+    )
+    (home / "zookeeper.log").write_bytes(HEALTHY + line.encode() * 200)
+    assert validate(home.parent).status is Status.HEALTHY
+
+
+@pytest.mark.slow
 def test_unread_end_of_a_large_gzipped_log_matters(home):
     noise = b"".join(
         ROUTINE[:-1] + Random(index).randbytes(500).hex().encode() + b"\n" for index in range(5000)
