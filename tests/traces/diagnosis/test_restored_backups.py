@@ -1,4 +1,4 @@
-"""What an operator reads after all servers were restored from a backup, and after the lost writes were recovered.
+"""The diagnosis after a restore of all servers from a backup, and after a recovery of the lost writes.
 
 A client created /first-0 to /first-19, and every server was backed up. It then created /second-0 to /second-19 and, in
 ``earlier-epoch``, /failover-0 to /failover-19 under a new leader. ``before`` was collected soon after. ``after``
