@@ -58,7 +58,8 @@ def _compile_functions(file: str, edits: tuple[Edit, ...]) -> dict[str, CodeType
     codes = [compile(source, str(MODEL / file), "exec")]
     for code in codes:
         codes += (each for each in code.co_consts if isinstance(each, CodeType))
-    return {code.co_qualname: code for code in codes if "<" not in code.co_qualname}
+    # Lambdas, local functions and the functions that evaluate annotations have no unique name.
+    return {c.co_qualname: c for c in codes if "<" not in c.co_qualname and c.co_name != "__annotate__"}
 
 
 @cache
