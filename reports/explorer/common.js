@@ -21,7 +21,10 @@ async function callApi(endpoint, body, signal) {
     throw new Error("The explorer has stopped. Run `zabcheck explore` again, and open the URL that it prints.");
   }
   const isModelEdited = response.status === 409;
-  if (isModelEdited) document.body.classList.add("outdated");
+  if (isModelEdited) {
+    document.body.classList.add("outdated");
+    setStatus(result.error, true); // the caller may report the error in a part of the page that is now hidden
+  }
   if (result.error) throw new Error(result.error);
   return result;
 }

@@ -66,6 +66,7 @@ def test_an_edited_model_shows_no_results_until_the_edit_is_undone(page, tpc):
         tpc.write_text(original)  # saving without a change is no edit
         tab.click("#seek")
         wait_for_status(tab, "Violated: consistent")
+        tab.wait_for_selector("#run .row[data-row='5']")  # the page's last request
         edit(tpc, HASTY_GUARD, "")
         for act in (lambda: tab.click("#seek"), tab.reload):
             act()
@@ -74,6 +75,21 @@ def test_an_edited_model_shows_no_results_until_the_edit_is_undone(page, tpc):
         tpc.write_text(original)
         tab.evaluate("dispatchEvent(new Event('focus'))")
         wait_for_position(tab, "step 5 of 5")
+    assert all("409" in complaint for complaint in page.complaints)
+    page.complaints.clear()
+
+
+def test_an_edit_that_only_the_request_for_the_diagram_notices_is_explained(page, tpc):
+    def edit_first(route):
+        edit(tpc, HASTY_GUARD, "")
+        route.continue_()
+
+    with serve(load_endpoints(["tpc.py", "--variant", "hasty"])[0]) as server:
+        tab = open_explorer(page, server)
+        tab.route("**/api/diagram", edit_first)
+        tab.click("#seek")
+        wait_for_status(tab, "tpc.py has changed since the explorer loaded it. Restart")
+        assert "consistent" not in tab.inner_text("body")
     assert all("409" in complaint for complaint in page.complaints)
     page.complaints.clear()
 
