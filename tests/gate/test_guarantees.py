@@ -24,7 +24,7 @@ BOTH = "(unchecked: CommittedSurvives, UncommittedDiscarded)"
 OPEN = "not decidable"
 KIND_BY_STATUS = {
     "inconclusive": ProblemKind.UNANSWERED_PROBES,
-    "outage": ProblemKind.NO_LEADER,
+    "outage": ProblemKind.NOT_SERVING,
     "data loss": ProblemKind.ONLY_COPY,
 }
 

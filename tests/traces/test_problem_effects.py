@@ -11,7 +11,6 @@ from zabcheck.traces.rule_engine import build_unfinished_outcome
 
 # A new kind is safe only if it is added here, because it can mean nothing worse than an outage.
 AVAILABILITY_KINDS = {
-    ProblemKind.NO_LEADER,
     ProblemKind.NOT_SERVING,
     ProblemKind.WRITES_STALLED,
     ProblemKind.FATAL_EXIT,
@@ -32,7 +31,7 @@ def test_only_problems_of_availability_are_safe():
 
 def test_an_outage_does_not_hide_a_suspected_loss():
     sound = replace(build_unfinished_outcome(""), verdict="conforms", inconclusive_reason=None)
-    outcome = sound.add_problems(Problem(ProblemKind.NO_LEADER), Problem(ProblemKind.HISTORY_GAP))
+    outcome = sound.add_problems(Problem(ProblemKind.NOT_SERVING, (1,)), Problem(ProblemKind.HISTORY_GAP))
     assert (outcome.status, outcome.safety) == ("outage", "undecided")
 
 
