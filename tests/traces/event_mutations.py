@@ -5,6 +5,8 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
+
 from tests.traces import artefacts
 from tests.traces.mutation import mutation
 from zabcheck.traces import jsonl
@@ -21,7 +23,8 @@ Event = dict[str, Any]
 def convert_to_events(folder: Path) -> None:
     """Replace the files of a recording with the events of its most detailed view."""
     recording = open_recording([str(folder)])
-    events = [recording.build_header(), *recording.read_events(recording.view_count - 1)]
+    header = structs.replace(recording.build_header(), made_by=None)  # an export could not be edited
+    events = [header, *recording.read_events(recording.view_count - 1)]
     for path in list(folder.iterdir()):
         if path.is_dir():
             shutil.rmtree(path)

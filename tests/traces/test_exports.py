@@ -1,5 +1,6 @@
 """An export has the status of its recording, and gives no advice that needs the recording's files."""
 
+import json
 import os
 
 import pytest
@@ -45,6 +46,19 @@ def test_an_export_has_the_status_of_its_recording(name, inputs, tmp_path):
     recorded, *exported = map(validate, (inputs[name], first, redacted))
     assert {(each.status, each.safety) for each in exported} == {(recorded.status, recorded.safety)}
     assert "tests/data" not in redacted.read_text()
+
+
+@pytest.mark.parametrize(
+    ("omitted", "status"),
+    [((), "healthy"), (("event_count",), "inconclusive"), (("event_count", "made_by"), "healthy")],
+)
+def test_an_export_that_could_be_incomplete_does_not_pass(omitted, status, inputs, tmp_path):
+    """Releases before 0.7.0 wrote neither a count nor the findings about data trees."""
+    events = export(inputs[NAMES["earlier archive"]], tmp_path / "events.jsonl")
+    header, *others = events.read_text().splitlines()
+    fields = {key: value for key, value in json.loads(header).items() if key not in omitted}
+    events.write_text("\n".join([json.dumps(fields), *others]))
+    assert validate(events).status == status
 
 
 def test_the_archive_of_an_export_does_not_cover_other_logs(inputs, tmp_path):

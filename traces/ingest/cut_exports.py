@@ -51,9 +51,7 @@ def check_exports(event_files: Sequence[Source], cut_files: Collection[Source]) 
         count = count_events(chain.from_iterable(map(_read_events, (source, *later_parts)))) - 1  # the header
         if count < (expected_count := header.event_count):
             reason = f"the file has {count} of the {expected_count} exported events"
-            hint = (
-                f"{EXPORT_HINT}; if you removed events on purpose, delete `event_count` from the first line"
-            )
+            hint = f"{EXPORT_HINT}; if you removed events on purpose, delete `made_by` from the first line"
             raise UnreadableError(source.name, None, reason, hint=hint)
 
 

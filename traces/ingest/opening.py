@@ -34,7 +34,7 @@ from zabcheck.traces.ingest.disk_guesses import find_layouts
 from zabcheck.traces.ingest.earlier_archives import Archive, add_copies, split_archives
 from zabcheck.traces.ingest.file_types import read_prefix
 from zabcheck.traces.ingest.inputs import STANDARD_INPUT, UNFINISHED_PATTERN, expand_inputs
-from zabcheck.traces.ingest.member_inference import infer_members
+from zabcheck.traces.ingest.member_inference import EXPORTER_NAME, infer_members
 from zabcheck.traces.ingest.recording import OpenRecording
 from zabcheck.traces.ingest.server_lists import find_list_in_force
 from zabcheck.traces.ingest.stored_probes import decode_probes
@@ -61,6 +61,10 @@ RELEASE_PATTERN = re.compile(rb"zookeeper\.version=(\d+\.\d+\.\d+)")
 # Only this many leading bytes of a log are searched for the release.
 RELEASE_SEARCH_BYTES = 1 << 20
 DOUBTFUL_EXPORT = "the exported recording had a problem that its events do not show; validate its own files"
+UNCOUNTED_EXPORT = (
+    "the export has no `event_count`, so it may lack events and the comparison of the data trees; "
+    "validate the recording's own files, or export them again"
+)
 
 
 def open_recording(
@@ -138,6 +142,8 @@ def _open_found(
     header = next(iter(headers), None)
     if any(each.has_doubtful_files for each in headers):
         read_errors.append(DOUBTFUL_EXPORT)
+    if any(each.made_by == EXPORTER_NAME and each.event_count is None for each in headers):
+        read_errors.append(UNCOUNTED_EXPORT)
     is_release_given = bool(release)
     release, remark = _resolve_release(files, header, release)
     if remark:
