@@ -696,7 +696,7 @@ def test_all_advice_is_tested_or_read_only():
     )
 
 
-@pytest.mark.long_except("admin_restore", "admin_restore_without_files")
+@pytest.mark.long_except("admin_restore", "admin_restore_without_files", "diverged_tree")
 @pytest.mark.servers
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("repair", CASES, ids=lambda repair: repair.__name__.removeprefix("repair_"))
