@@ -9,7 +9,7 @@ from tests.conformance.suite.__main__ import replay
 from tests.conformance.suite.branches import intercept
 from tests.conformance.suite.power import follow_inverted, follow_with_switches
 from tests.conformance.suite.stored import list_traces, load_run
-from tests.real.jars import CHECKSUMS, find_builds, require_build
+from tests.real.jars import CHECKSUMS, require_build
 from zabcheck.cli.main import main
 from zabcheck.conformance.apache.replay import replay_on_apache
 from zabcheck.conformance.apache.steps import StepExecutor
@@ -51,8 +51,6 @@ def test_servers_reject_a_process_exit_of_the_model(tmp_path, monkeypatch):
     [("3.6.4", "3.8.6"), ("3.8.6", "3.6.4"), ("3.9.2", "3.9.6"), ("3.9.6", "3.9.2")],
 )
 def test_servers_reject_the_model_of_other_switches(model, servers, tmp_path):
-    if servers not in {*CHECKSUMS, *find_builds()}:
-        pytest.skip(f"CI does not download this release: make zookeeper-jars RELEASES={servers}")
     run = load("diff", model)
     result = replay_on_apache(run.evaluator, run.path, run.states, tmp_path, require_build(servers))
     assert result.divergence
@@ -60,8 +58,7 @@ def test_servers_reject_the_model_of_other_switches(model, servers, tmp_path):
 
 
 INVERSIONS = {
-    "recency": "leader.py record_epoch_ack: if (epoch, zxid) > leader_summary and me.scope.switches.checks_recency "
-    "and me.scope.switches.epoch_files -> true",
+    "recency": "leader.py record_epoch_ack: if has_later_history(me, epoch, zxid) -> true",
     "earlier-epoch": "learner.py on_leaderinfo: if switches.epoch_files and switches.refuses_earlier_epochs "
     "and (packet.epoch < me.promised_epoch) -> true",
     "designation": "reconfiguration.py commit_configuration: if me.membership and designated != me.sid -> true",

@@ -64,7 +64,7 @@ def list_tested_builds():
 
 
 def require_build(name=None):
-    """Return the jar directory of a release or of `DEBIAN`. Without it, skip the test, or fail it in CI.
+    """Return the jar directory of a release or of `DEBIAN`. Without it, skip the test, or fail if CI installs it.
 
     The default is the first build in ZOOKEEPER_JARS, or else Debian's.
     """
@@ -74,6 +74,7 @@ def require_build(name=None):
     else:
         jars, command = find_builds().get(name), f"make zookeeper-jars RELEASES={name}"
     if not jars:
-        stop = pytest.fail if "ZABCHECK_ZOOKEEPER" in os.environ else pytest.skip
+        is_required = "ZABCHECK_ZOOKEEPER" in os.environ and name in (DEBIAN, *CHECKSUMS)
+        stop = pytest.fail if is_required else pytest.skip
         stop(f"ZooKeeper is not installed: {command}")
     return jars
