@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from rich.console import Console
 
 ROWS, COLUMNS = 24, 80  # of the terminal that a summary should fit
+MAX_COMMAND_LENGTH = 1 << 17  # Linux passes no longer argument to a program
 # A shell word, or an option with its value. `shlex.join` quotes with both kinds of quotation marks.
 _SHELL_WORD = r"""(?:'[^']*'|"[^"]*"|\S)+"""
 _COMMAND_PART = re.compile(rf"--[a-z-]+ (?!-){_SHELL_WORD}|{_SHELL_WORD}")
@@ -98,9 +99,11 @@ def print_fields(console: Console, fields: Sequence[Field], label_width: int = 0
 
 
 def print_next_commands(console: Console, commands: Sequence[tuple[str, str]], label_width: int = 0) -> None:
-    """Print each command after its label. Omit commands that sanitizing would alter."""
+    """Print each command after its label. Omit commands that are too long, or that sanitizing would alter."""
     printable = [
-        (label, command) for label, command in commands if escape_line(replace_controls(command)) == command
+        (label, command)
+        for label, command in commands
+        if len(command) <= MAX_COMMAND_LENGTH and escape_line(replace_controls(command)) == command
     ]
     label_width = max(label_width, _measure_labels(printable))
     for label, command in printable:
