@@ -51,7 +51,18 @@ class ZooKeeperRecorder(Recorder):
     def record(self, state):
         if self.step == 0:
             self._record_disks(state)
+        for sid in self._terms:
+            if state.servers[sid].phase.name != "BROADCAST":
+                self._record_interrupted_proposal(state.servers[sid])
         super().record(state)
+
+    def _record_interrupted_proposal(self, leader):
+        """Record a proposal that a leader has logged in the step that ended its term."""
+        epoch, proposed = self._terms[leader.sid]
+        for txn in leader.disk.log.txns[-1:]:
+            if txn.zxid.epoch == epoch and txn.zxid not in proposed:
+                proposal = Proposal(self.step, leader.sid, epoch, txn, self._delivered[leader.sid])
+                self.history.proposals.append(proposal)
 
     def _record_disks(self, state):
         """Record the past that the first disks imply. They are prefixes of one log, and quorums are majorities."""

@@ -40,7 +40,7 @@ def test_the_properties_remember_the_deliveries_before_a_crash(name, variant, bo
         model = shipped(name)
         scope = model.varied(model.scope(transactions=9, epochs=12, **bounds), [variant])
         walker = ComparingWalker(Problem(model, scope, Options(tuple(STATEMENTS)), is_simulation=True))
-        return {refuted for seed in range(8) for refuted in walker.compare(Random(seed)).find_refuted()}
+        return {refuted for seed in range(20) for refuted in walker.compare(Random(seed)).find_refuted()}
 
     assert collect_refuted() == set()
     forget_history()
