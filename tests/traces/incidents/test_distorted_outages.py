@@ -30,7 +30,7 @@ OUTAGES = (
     *("firewall", "no-quorum", "promised-epoch", "unresolved", "lost-volume"),
     *("stalled-election", "sole-voter", "joiner-ahead"),
     *("ensembles-outage-full-disk", "ensembles-outage-one-wiped", "ensembles-torn-two"),
-    *("large-close-session", "leader-changes-wiped-before"),
+    *("large-close-session", "leader-changes-wiped-before", "ensembles-unmounted-logs"),
 )
 
 

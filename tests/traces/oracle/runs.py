@@ -113,13 +113,19 @@ class Run:
 
     @cached_property
     def shows_survival(self) -> bool:
-        """Whether it carries a commit, and does not end while an observer of the last epoch has yet to write one."""
+        """Whether it carries a commit, and no disk of the last epoch looks as if its newest log were missing.
+
+        An observer may have yet to write a commit, or a server may have none of the epoch's logged proposals.
+        """
         end = self.evaluator.load_proxy(self.states[-1])
         scope = self.evaluator.scope
         observers = (end.servers[sid] for sid in scope.sids if sid not in scope.voters)
         joined = [each for each in observers if each.current_epoch == end.ghosts.established_epoch]
         is_written = all(each.disk.has(txn.zxid) for each in joined for txn in end.ghosts.committed.value)
-        return self.carries_commit and is_written
+        epoch = end.ghosts.established_epoch
+        disks = (each.disk for each in end.servers.values() if each.current_epoch == epoch)
+        has_logged = {any(txn.zxid.epoch == epoch for txn in disk.log.txns) for disk in disks}
+        return self.carries_commit and is_written and len(has_logged) < 2
 
     def has_stored(self, sid: int, zxid: Zxid) -> bool:
         """Return whether a transaction is on a server's disk in some state."""
