@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 # A clause leaves room for the step number on an 80-column line. One with several effects may take a second line.
 MAX_LENGTH = 76
+SEVERAL = re.compile(r" and |\{|crashes (?:after|while) writing [^,]*, ")
 SEED = 1
 STEPS = {"zab": 1500, "zookeeper": 700}  # in each scope
 
@@ -56,6 +57,10 @@ SCOPES: dict[str, list[Any]] = {
             storage="fine", start="serving", history=1, transactions=0, crashes=9, grain="coarse"
         ),
         zookeeper.Scope(start="serving", grain="coarse", crashes=0, late_acks=3, transactions=6),
+        zookeeper.model.varied(
+            zookeeper.Scope(release="fixed", grain="coarse", late_acks=4, timeouts=4, crashes=2, epochs=8),
+            ["ends-epoch-wait=no"],
+        ),
         zookeeper.Scope(election="abstract", grain="coarse", **SERVING),
         zookeeper.Scope(grain="coarse", changed=(("logs_before_ack", False),), **SERVING),
     ],
@@ -161,7 +166,8 @@ class StepOracle:
         self.expect("resigns", "stops leading" in text, (old, new) == ("LEADING", "LOOKING"))
         if "returns to LOOKING" in text or (old in ("FOLLOWING", "OBSERVING") and new == "LOOKING"):
             self.expect("leaves", "returns to LOOKING" in text, new == "LOOKING")
-        if transition not in ("elect", "crash_in_snapshot", "join", "connect"):
+        is_election = transition == "elect" or (transition == "crash_during" and " elect " in self.story)
+        if not is_election and transition not in ("join", "connect"):
             old, new = self.read(f"servers[{sid}].leader")
             told = re.findall(r"(?:follows|observes) server (\d)", text)
             if told or new not in (old, None):
@@ -173,12 +179,11 @@ class StepOracle:
         old_records, new_records = (
             Counter(t.zxid for t in d.files.records) if d.files else Counter() for d in disks
         )
-        self.expect(
-            "writes", self.find_zxids("writes {} to disk", text), set(new - old or new_records - old_records)
-        )
+        written = self.find_zxids(r"writes {}(?: and currentEpoch \d+)? to disk", text)
+        self.expect("writes", written, set(new - old or new_records - old_records))
         self.expect(
             "removes",
-            self.find_zxids("(?:removes|loses) {} (?:from disk|with that snapshot)", text),
+            self.find_zxids("(?:removes|loses|with) {} (?:from disk|gone from its disk)", text),
             set(old - new),
         )
         unwritten = self.find_zxids("without writing {} to disk", text)
@@ -258,4 +263,4 @@ def test_every_step_has_a_short_and_true_description(model: Model[Any]) -> None:
     assert [name for name, texts in descriptions.items() if "" in texts] == []
     assert [kind for kind, count in seen.items() if not count] == []
     clauses = {clause for texts in descriptions.values() for text in texts for clause in text.split("; ")}
-    assert [text for text in clauses if len(text) > MAX_LENGTH * (1 + (" and " in text or "{" in text))] == []
+    assert [text for text in clauses if len(text) > MAX_LENGTH * (2 if SEVERAL.search(text) else 1)] == []
