@@ -118,14 +118,14 @@ class Run:
         An observer may have yet to write a commit, or a server may have none of the epoch's logged proposals.
         """
         end = self.evaluator.load_proxy(self.states[-1])
-        scope = self.evaluator.scope
+        scope, epoch = self.evaluator.scope, end.ghosts.established_epoch
         observers = (end.servers[sid] for sid in scope.sids if sid not in scope.voters)
-        joined = [each for each in observers if each.current_epoch == end.ghosts.established_epoch]
+        joined = [each for each in observers if each.current_epoch == epoch]
         is_written = all(each.disk.has(txn.zxid) for each in joined for txn in end.ghosts.committed.value)
-        epoch = end.ghosts.established_epoch
         disks = (each.disk for each in end.servers.values() if each.current_epoch == epoch)
         has_logged = {any(txn.zxid.epoch == epoch for txn in disk.log.txns) for disk in disks}
-        return self.carries_commit and is_written and len(has_logged) < 2
+        have_only_some_logged = has_logged == {True, False}
+        return self.carries_commit and is_written and not have_only_some_logged
 
     def has_stored(self, sid: int, zxid: Zxid) -> bool:
         """Return whether a transaction is on a server's disk in some state."""
