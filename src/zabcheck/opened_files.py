@@ -31,7 +31,8 @@ class Access(NamedTuple):
     @property
     def is_model_input(self) -> bool:
         """Whether code other than zabcheck's reads the path. Bytecode and the import path change without an edit."""
-        if not self.is_read_only or (self.is_import and not self.path.endswith(".py")):
+        is_bytecode = "__pycache__" in Path(self.path).parts  # pytest's import hook reads it too
+        if not self.is_read_only or is_bytecode or (self.is_import and not self.path.endswith(".py")):
             return False
         nearest = next(self.iter_calling_modules(), None)
         return nearest is not None and not is_shipped_module(nearest)

@@ -1,5 +1,6 @@
 """The explorer's claims about stored results and edited models, in a browser."""
 
+import importlib
 import shutil
 from pathlib import Path
 
@@ -10,6 +11,7 @@ from tests.explorer.test_page import open_explorer
 from tests.model import two_phase_commit
 from zabcheck.cli.checking.explore import load_endpoints
 from zabcheck.cli.main import main
+from zabcheck.explorer.source_watch import SourceWatch, StaleSourceError
 
 HASTY_GUARD = " or (s.scope.hasty and prepared)"
 COUNTER = """
@@ -125,6 +127,22 @@ def test_an_edit_of_a_data_file_needs_a_restart(place):
     Path("limit.txt").write_text("4")
     with pytest.raises(Exception, match=r"limit\.txt has changed"):
         endpoints.dispatch("about", {})
+
+
+@pytest.mark.slow
+def test_the_bytecode_that_pytest_writes_at_an_import_needs_no_restart(monkeypatch):
+    monkeypatch.setattr("sys.dont_write_bytecode", False)
+    pytest.register_assert_rewrite("rewritten_limits")
+    Path("rewritten_limits.py").write_text("LIMIT = 3\n")
+    monkeypatch.syspath_prepend(Path.cwd())
+    sources = SourceWatch()
+    with sources.record():
+        importlib.import_module("rewritten_limits")
+    assert list(Path("__pycache__").glob("*pytest*"))
+    sources.require_unchanged()
+    Path("rewritten_limits.py").write_text("LIMIT = 4\n")
+    with pytest.raises(StaleSourceError, match=r"rewritten_limits\.py has changed"):
+        sources.require_unchanged()
 
 
 @pytest.mark.slow
