@@ -176,6 +176,9 @@ def test_rebuilt_trees_equal_the_live_trees(ensemble: ApacheEnsemble, tmp_path: 
     write_and_copy(ensemble, random, tmp_path / "first")
     wait_until_idle(ensemble)
     ensemble.kill(leader := ensemble.settle(90))
+    # Replaying this workload on a fuzzy snapshot can stop the server, as in the bug `replay-breaks-acl`.
+    for snapshot in ensemble.layout.home(leader).rglob("snapshot.1*"):
+        snapshot.unlink()
     ensemble.start(leader)
     ensemble.settle(90)
     write_and_copy(ensemble, random, tmp_path / "second")
