@@ -126,6 +126,7 @@ def test_a_read_after_an_assignment_is_primed(check):
     assert (check(model).verdict, check(model).distinct_states) == ("holds", 3)
 
 
+@pytest.mark.slow
 @row("`INVARIANT`", "Negated invariant, to find a trace")
 @pytest.mark.parametrize("x", [0, 2])
 def test_a_witness_is_the_counterexample_of_the_negation(check, x):
@@ -136,6 +137,7 @@ def test_a_witness_is_the_counterexample_of_the_negation(check, x):
     assert (len(steps), steps) == (x, check(goal, witness="p").witness.steps)
 
 
+@pytest.mark.slow
 @row("`[][A]_vars`")
 def test_a_step_property_must_allow_stuttering(check):
     def decide(action, predicate):
@@ -181,6 +183,7 @@ def test_leads_to_outlasts_faults(check, kind, actions, faults, leads_to, when):
     assert [result.properties[name].verdict for name in ("leads_to", "when")] == [leads_to, when]
 
 
+@pytest.mark.slow
 @row("`WF_vars(A)`, `SF_vars(A)`, no fairness")
 @pytest.mark.parametrize(
     ("keywords", "always_enabled", "often_enabled"),
@@ -231,6 +234,7 @@ def test_only_an_assertion_of_the_model_is_left_undecided_by_a_later_guard(check
     assert (result.verdict, result.stop_reason.cause) == ("incomplete", StopCause.DISCARDED_ASSERTION)
 
 
+@pytest.mark.slow
 @row("Deadlock check")
 def test_deadlocks(check):
     def decide(*actions, final=lambda s: False):

@@ -24,6 +24,7 @@ def run_gate(text, file="zabcheck.toml"):
     return json.loads(Path("gate.json").read_bytes())["cells"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("table", ['[[check]]\nexpect = "holds"', "[[simulate]]\nwalks = 3"])
 @pytest.mark.parametrize(
     ("properties", "status", "vacuous"),

@@ -106,6 +106,7 @@ def write(layout="sibling", *, is_lazy=False):
     return {name: Path(name, model).absolute() for name in RULES}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_alternating_models_keep_their_modules(layout, is_lazy):
@@ -113,6 +114,7 @@ def test_alternating_models_keep_their_modules(layout, is_lazy):
     assert [api.check(paths[name]).verdict for name in order] == [VERDICTS[name] for name in order]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("layout", ["sibling", "namespace", "in a package", "through a shared module"])
 def test_checks_that_are_built_first_keep_their_modules(layout, zabcheck):
     good, bad = map(zabcheck, write(layout, is_lazy=True).values())
@@ -122,6 +124,7 @@ def test_checks_that_are_built_first_keep_their_modules(layout, zabcheck):
     good.along("count()", "count()", "count()").keeps("small")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
 @pytest.mark.parametrize("layout", ["sibling", "indirect", "package", "namespace", "through a shared module"])
 def test_the_program_keeps_its_module_of_that_name(layout, is_lazy, monkeypatch):
@@ -166,6 +169,7 @@ def test_equal_relative_paths_in_two_working_directories(monkeypatch):
         assert api.check("counter.py").verdict == VERDICTS[name]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_lazy", [False, True], ids=["eager", "lazy"])
 @pytest.mark.parametrize("layout", ["sibling", "indirect", "in a package"])
 def test_an_edit_of_a_sibling_counts(layout, is_lazy):
@@ -190,6 +194,7 @@ READERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reader", READERS)
 @pytest.mark.parametrize("layout", ["sibling", "indirect", "in a package", "absolute in a package"])
 def test_an_edit_of_the_data_file_of_an_imported_module_counts(layout, reader):

@@ -38,6 +38,7 @@ def make_failure(error=StopIteration):
     return fail
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "function",
     [

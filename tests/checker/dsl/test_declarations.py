@@ -91,6 +91,7 @@ MISTAKES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mistake", MISTAKES)
 def test_refuses_a_mistake_at_its_line(tmp_path, mistake):
     expect_refusal(tmp_path, MISTAKES[mistake])

@@ -143,6 +143,7 @@ def test_a_bound_that_was_lifted_still_leaves_liveness_undecided():
     assert result.reason.startswith("the bound at test_disabled_assertions.py:")
 
 
+@pytest.mark.slow
 def test_a_resumed_search_keeps_the_failure(tmp_path):
     model, path = build(lambda s: require(False)), tmp_path / "search"
 

@@ -241,6 +241,7 @@ def test_a_limit_is_the_reason_for_an_unfinished_search():
     assert (result.stop_reason.cause, result.doubts) == (StopCause.DEPTH_LIMIT, ())
 
 
+@pytest.mark.slow
 @needs_core
 def test_a_resumed_search_finds_an_end_that_lies_before_its_checkpoint(tmp_path):
     model, path = build(is_bounded, strays, in_range), tmp_path / "search"

@@ -109,6 +109,7 @@ def test_a_counterexample_in_the_format_of_0_1_0_never_passes(zabcheck, correcti
     assert properties["Refinement"] != "violated"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_positions", [True, False])
 @pytest.mark.parametrize(
     ("edit", "reason"),

@@ -93,6 +93,7 @@ def list_lines(output, *labels):
     return "\n".join(line for line in lines if line.partition(":")[0] in labels)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SYMPTOMS)
 def test_line_alone_gets_the_advice_of_its_row(name, zabcheck, golden):
     logs = save_with_example({1: outages.ServerLog(1)}, name)

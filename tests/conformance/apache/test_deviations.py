@@ -22,6 +22,7 @@ def test_finds_the_step_that_enters_a_deviation(build, release, step, words):
     assert find_deviation(run.truncate(index)) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("build", "release"),
     [

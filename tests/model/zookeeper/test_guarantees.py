@@ -16,6 +16,7 @@ def test_both_guarantees_hold_and_are_exercised():
     assert [(outcome.verdict, outcome.vacuous) for outcome in outcomes] == [("holds", False)] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("variant", "name"), [("acknowledged-before-logged", "P1s"), ("no-trunc", "P2")])
 def test_a_mutant_violates_the_guarantee(variant, name):
     result = check(shipped("failover"), SMALL, Options(properties=(name,)), variant=variant)

@@ -298,6 +298,7 @@ def test_rules_and_advice_read_the_same_from_a_redacted_error() -> None:
     assert differences == []
 
 
+@pytest.mark.slow
 def test_redacts_paths_in_error_messages() -> None:
     message = redact_error_message("/home/alice/x.log: Permission denied", ["/home/alice/x.log", "--redact"])
     assert message == "folder-1/file-1.log: Permission denied"

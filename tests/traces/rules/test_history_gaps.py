@@ -42,6 +42,7 @@ def list_gaps(outcome):
     return [each.servers for each in outcome.problems if each.kind is ProblemKind.HISTORY_GAP]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("missing", [0, 1])
 @pytest.mark.parametrize(
     ("epoch", "snapshot", "needed"),

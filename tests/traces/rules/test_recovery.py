@@ -149,6 +149,7 @@ FAILURES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", FAILURES)
 def test_directory_that_cannot_start_is_not_healthy(name, tmp_path):
     changes, failure, repair = FAILURES[name]

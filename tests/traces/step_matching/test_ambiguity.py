@@ -380,6 +380,7 @@ def test_an_invalid_time_does_not_confirm_a_version():
     assert zabcheck.validate(save("t.jsonl", *lines), model=save_model()).verdict == "inconclusive"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("clocks", "keys", "verdict"),
     [

@@ -118,6 +118,7 @@ def test_enumerates_an_omitted_argument_that_has_a_domain():
     assert validate(put | {"node": 1}).verdict == "violates"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "message"),
     [

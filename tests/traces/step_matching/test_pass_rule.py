@@ -124,6 +124,7 @@ def test_an_undeclared_step_violates_no_property():
 # Fields outside "state"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "right", "wrong"),
     [
@@ -146,6 +147,7 @@ def test_only_a_contradicting_field_outside_state_prevents_a_pass(key, right, wr
     assert f"'{key}'" in outcome.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("state", [{}, {"level": 1}])
 @pytest.mark.parametrize(
     ("path", "wrap"),
@@ -178,6 +180,7 @@ def visit(guest, key, *times, **keys):
     return [call(a, guest, **{key: time}, **keys) for a, time in zip(("enter", "leave"), times, strict=True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "convert"),
     [
@@ -233,6 +236,7 @@ def test_a_time_under_another_key_may_reorder_the_nodes_of_one_file(times, is_ne
     assert validate_registered(lines).verdict == verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["ts", "logged_at"])
 @pytest.mark.parametrize(
     "convert", [lambda n: [7, n], lambda n: {"hi": 7, "lo": n}, "{}ms".format, "3:0{}".format]
@@ -313,6 +317,7 @@ def read_suggestion(outcome):
     return {name: int(value) for name, value in re.findall(r"--(\w+) (\d+)", outcome.remedy)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_inferred", [False, True])
 @pytest.mark.parametrize("guard", GUARDS)
 def test_a_default_budget_causes_no_violation(guard, is_inferred):
@@ -361,6 +366,7 @@ def validate_commit(guard, count, *more, **scope):
     return validate([call("add")] * count + [call("commit"), *more], model=model, scope=scope)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("guard", "count", "values"),
     [

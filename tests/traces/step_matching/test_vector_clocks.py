@@ -223,6 +223,7 @@ def test_equal_clocks_keep_the_order_of_one_node():
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "second", "has_remark"),
     [
