@@ -41,6 +41,7 @@ def test_a_check_of_all_properties_warns():
     assert (result.verdict, warning in result.not_covered) == ("holds", True)
 
 
+@pytest.mark.long_cases("zookeeper")
 @pytest.mark.parametrize("model", ["zookeeper", "failover"])
 def test_a_gate_that_passes_random_walks_warns(model, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)

@@ -31,11 +31,13 @@ def assert_agreement(trial):
     assert {"check: JSON", "gate of simulate: status", "fixture", "walks: verdict"} <= set(trial.compared)
 
 
+@pytest.mark.long_except("13", "17", "18", "19")
 @pytest.mark.parametrize("seed", range(20))
 def test_everything_agrees_with_the_oracle(seed, tmp_path):
     assert_agreement(run_trial(seed, tmp_path))
 
 
+@pytest.mark.long_except("21")
 @pytest.mark.parametrize("seed", range(20, 24))
 def test_warm_caches_change_nothing(seed, tmp_path):
     trial = run_trial(seed, tmp_path, warms_caches=True)
@@ -103,6 +105,7 @@ FAULTS = {
 }
 
 
+@pytest.mark.long_except("the gate drops caveats")
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_planted_fault_is_detected(fault, tmp_path, monkeypatch):
     seed, patch, kinds = FAULTS[fault]

@@ -11,7 +11,7 @@ from zabcheck.model.configuration import CHANGE_KINDS
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases("replace")
+@pytest.mark.long_except("weight")
 @needs_core
 @pytest.mark.parametrize("change", CHANGE_KINDS)
 def test_the_guides_command_gives_the_stated_verdict(change, capsys):

@@ -137,6 +137,7 @@ def test_the_terminal_of_a_gate_has_each_command_on_one_line(incident):
     assert {*incident.commands} <= {line.strip() for line in incident.screen.splitlines()}
 
 
+@pytest.mark.long_cases("gate.md")
 @pytest.mark.parametrize("name", ["validate.md", "restart.md", "gate.md"])
 def test_markdown_has_each_command_on_one_line_of_a_code_block(name, incident):
     tokens = MarkdownIt().parse((incident.root / name).read_text())

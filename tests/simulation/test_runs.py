@@ -40,6 +40,7 @@ def assert_run_passes(seed, folder):
     return report
 
 
+@pytest.mark.long_except("3", "7", "9", "11")
 @pytest.mark.parametrize("seed", range(16))
 def test_server_passes(seed, tmp_path):
     assert_run_passes(seed, tmp_path)

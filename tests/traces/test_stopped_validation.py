@@ -158,6 +158,7 @@ def list_held_guarantees(outcome):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("diverged-disks-alone")
 @pytest.mark.parametrize("case", HARMED)
 def test_a_harmed_recording_passes_nowhere_wherever_it_stops(recordings, case):
     """The limit stops only one stage, as a lack of memory does, so that no later stop hides a wrong pass."""

@@ -41,6 +41,7 @@ def test_stored_traces_are_up_to_date(generated, rewrite):
 
 
 @each_suite
+@pytest.mark.long_except("3.9.2")
 def test_each_branch_has_a_trace_or_a_reason(releases):
     release, branches = releases[-1], list_branches()
     taken = list_taken(release)

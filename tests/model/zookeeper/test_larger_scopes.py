@@ -94,7 +94,7 @@ def count_demoted_followers(monkeypatch):
     monkeypatch.setattr(reconfiguration, "check_reconfig", check_with_demoted)
 
 
-@pytest.mark.long_cases("promotion")
+@pytest.mark.long_except("addition to one voter")
 @pytest.mark.parametrize(
     ("bounds", "variants", "failures"),
     [

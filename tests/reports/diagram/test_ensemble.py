@@ -50,14 +50,8 @@ def render_all(views):
     return list(map(EnsemblePicture(views).render, views))
 
 
-@pytest.mark.long_cases(
-    "five servers-0",
-    "five servers-1",
-    "five servers-2",
-    "threads-0",
-    "reconfiguration-0",
-    "reconfiguration-1",
-    "reconfiguration-2",
+@pytest.mark.long_except(
+    "failover-2", "threads-1", "threads-2", "fle-0", "fle-1", "fle-2", "zab-0", "zab-1", "zab-2"
 )
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("scope", SCOPES)

@@ -67,6 +67,14 @@ def run(path, capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.long_cases(
+    "overwritten-snapshot.tar.gz",
+    "unloadable-acl.tar.gz",
+    "large-close-session.tar.gz",
+    "five-leader-killed-twice.tar.gz",
+    "observer-and-follower-killed.tar.gz",
+    "trunc-then-snap.tar.gz",
+)
 @pytest.mark.parametrize(
     "path",
     [*BUNDLED, *STORED],

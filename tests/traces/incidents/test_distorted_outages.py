@@ -58,16 +58,7 @@ def recordings(tmp_path_factory):
     return root
 
 
-@pytest.mark.long_except(
-    "disk-full-looping",
-    "own-name-unresolved",
-    "sidecar",
-    "firewall",
-    "no-quorum",
-    "promised-epoch",
-    "unresolved",
-    "leader-changes-wiped-before",
-)
+@pytest.mark.long_except("firewall", "no-quorum", "unresolved")
 @pytest.mark.parametrize("name", OUTAGES)
 def test_distorted_outage_is_never_healthy(name, recordings):
     trials = 6 if name == "init-limit" else 3  # `distort` skips its first three trials

@@ -330,6 +330,7 @@ def test_oracle_rejects_false_losses_and_passes(before, after, is_fault):
 
 
 @pytest.mark.slow
+@pytest.mark.long_except("torn-alone-seeds3")
 @pytest.mark.parametrize(
     ("name", "seeds"),
     [

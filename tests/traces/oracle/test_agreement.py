@@ -33,9 +33,7 @@ def test_a_write_in_a_fuzzy_snapshot_is_a_divergence_and_leaves_the_guarantee_un
 
 
 @pytest.mark.slow
-@pytest.mark.long_except(
-    "unapplied-diff P1s", "log-after-fast-forward P2", "ZOOKEEPER-1465 P2", "trunc-after-snap P2"
-)
+@pytest.mark.long_except("ZOOKEEPER-1465 P2")
 @needs_core
 @pytest.mark.parametrize("fault", [fault for fault in FAULTS if fault != ONLY_IN_TREES], ids=str)
 def test_a_violation_is_named_and_never_holds_with_less_evidence(fault, tmp_path):

@@ -76,6 +76,7 @@ def test_a_wrong_copy_changes_no_disk(fault, homes):
     assert request_steps(homes[1].parent) == steps
 
 
+@pytest.mark.long_except("2-same plan")
 @pytest.mark.parametrize("view", ["same plan", "whole", "collected"])
 @pytest.mark.parametrize("renames", [1, 2, 3])
 def test_a_stop_between_two_renames(renames, view, homes, tmp_path):

@@ -235,14 +235,7 @@ RARE_TRACES = [
 ]
 
 
-@pytest.mark.long_cases(
-    "10-by_choice",
-    "10-by_item",
-    "10-by_domain",
-    "10-on_second_attempt",
-    "10-in_pairs",
-    "10-after_replacement",
-)
+@pytest.mark.long_except("2-by_choice", "2-by_item", "2-in_pairs", "2-by_size", "2-by_slice", "2-by_property")
 @pytest.mark.parametrize("step", PER_KEY + WHOLE_DICT)
 @pytest.mark.parametrize("seeds", [range(2), range(2, 12)], ids=len)
 def test_blocks_no_line_that_the_exhaustive_search_matches(validate, monkeypatch, step, seeds):

@@ -219,6 +219,7 @@ def has_matching_run(
     return any(all(done[who] == len(tracks[who]) for who in NODES) for done, _ in reached)
 
 
+@pytest.mark.long_except("reduced first")
 @pytest.mark.parametrize("stalled_states", [-1, 5000], ids=["reduced first", "unreduced first"])
 def test_agrees_with_brute_force_on_event_files(stalled_states, tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(log_validation, "STALLED_STATES_BEFORE_REDUCTION", stalled_states)

@@ -24,15 +24,9 @@ if TYPE_CHECKING:
 @pytest.mark.long_except(
     "ZOOKEEPER-1419",
     "ZOOKEEPER-975",
-    "ZOOKEEPER-1514",
     "ZOOKEEPER-3769",
-    "ZOOKEEPER-335",
-    "ZOOKEEPER-3911",
-    "ZOOKEEPER-4685",
     "ZOOKEEPER-1277",
     "ZOOKEEPER-962",
-    "snapshot-during-shutdown",
-    "trunc-after-snap",
     "reconfig-activated-early",
     "reconfig-leader-removed",
 )

@@ -158,7 +158,17 @@ ARCHIVES_WITH_LOGS = sorted({*DATA.rglob("*.tar.*")} - WITHOUT_LOGS)
 
 
 @pytest.mark.slow
-@pytest.mark.long_cases("empty-quorum-stopped.tar.gz", "faults.tar.xz", "maintenance.tar.xz")
+@pytest.mark.long_cases(
+    "empty-quorum-stopped.tar.gz",
+    "ensembles.tar.xz",
+    "faults.tar.xz",
+    "maintenance.tar.xz",
+    "large-close-session.tar.gz",
+    "false-alarms.tar.xz",
+    "kept-writes.tar.xz",
+    "leader-changes.tar.xz",
+    "recoveries.tar.xz",
+)
 @pytest.mark.parametrize("archive", ARCHIVES_WITH_LOGS, ids=lambda path: path.name)
 def test_every_recorded_log(archive):
     with tarfile.open(archive) as tar:
