@@ -12,7 +12,7 @@ import yaml
 ROOT = Path(__file__).parents[1]
 STEPS = {
     "code": ["lint", "test", "test-code"],
-    "sweeps": ["gate", "test-oldest-kazoo", "test-sweeps"],
+    "sweeps": ["test-oldest-kazoo", "test-sweeps"],
     "system": ["checks", "test-servers", "test-system"],
 }
 MAKE = """#!/bin/sh
