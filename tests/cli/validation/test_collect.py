@@ -260,7 +260,6 @@ def test_interruption_leaves_no_file_and_no_process(start, hosts, signum):
 
 
 @pytest.mark.slow
-@pytest.mark.long_except("SIGTERM")
 @pytest.mark.parametrize(
     "signum", [signal.SIGKILL, signal.SIGHUP, signal.SIGTERM], ids=lambda signum: signum.name
 )

@@ -132,7 +132,6 @@ def run_gate(table, name):
     return main(["gate"])
 
 
-@pytest.mark.long_except("4-2")
 @pytest.mark.parametrize(("name", "status"), [(None, 3), ("1", 0), ("3", 1), ("4", 2)])
 def test_the_gate_passes_a_restart_only_with_a_choice_that_a_start_keeps(name, status, recorded_choices):
     folder = recorded_choices / "wiped-and-rejoined"
