@@ -84,6 +84,12 @@ def test_an_outage_is_not_safe_if_no_disk_has_a_logged_write(outage):
     assert (outcome.status, outcome.safety) == ("outage", "undecided")
 
 
+def test_an_outage_is_not_safe_if_a_start_order_can_lose_a_commit():
+    outcome = validate(ROOT / "tests/data/operators/large-close-session.tar.gz")
+    assert outcome.plan.restart.may_lose_commits
+    assert (outcome.status, outcome.safety) == ("outage", "undecided")
+
+
 def test_following_says_that_it_skips_the_disks(outage):
     live = LiveValidator(open_recording([str(outage)]))
     list(live.poll_events())
