@@ -15,7 +15,8 @@ from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 
 import zabcheck
 from tests.real.jars import list_tested_builds, require_build
-from tests.real.known_states import wait_until_idle
+from tests.real.known_states import ask_applied_zxid, read_logged_zxid, wait_until_idle
+from tests.waiting import wait_until
 from zabcheck.formats.streams.source import walk_sources
 from zabcheck.implementation.local.apache import ApacheEnsemble
 from zabcheck.implementation.local.ensemble import ask
@@ -153,14 +154,24 @@ def ensemble(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[ApacheE
         ensemble.stop()
 
 
+def copy_running_server(ensemble: ApacheEnsemble, sid: int, copy: Path) -> None:
+    """Copy the logs last, because a fuzzy snapshot cannot be verified unless they reach its end."""
+    home = ensemble.layout.home(sid)
+    with suppress(shutil.Error):  # a file was renamed meanwhile
+        shutil.copytree(home, copy, ignore=shutil.ignore_patterns("log.*"))
+    applied = ask_applied_zxid(ensemble.layout.port(sid))
+    wait_until(lambda: (read_logged_zxid(home) or 0) >= applied, "the server has logged what it has applied")
+    for log in sorted(home.rglob("log.*")):
+        shutil.copy2(log, copy / log.relative_to(home))
+
+
 def write_and_copy(ensemble: ApacheEnsemble, random: Random, copy: Path) -> None:
     """Write under load, and copy each running server's directory at a different time."""
     for sid in random.sample(SERVERS, 3):
         with connect(ensemble, sid) as client:
             results = [send_random_write(client, random) for _ in range(300)]
             results[random.randrange(200)].wait(60)
-            with suppress(shutil.Error):  # a file was renamed meanwhile
-                shutil.copytree(ensemble.layout.home(sid), copy / f"s{sid}")
+            copy_running_server(ensemble, sid, copy / f"s{sid}")
             for result in results:
                 with suppress(KazooException):
                     result.get(60)
