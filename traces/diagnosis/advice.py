@@ -264,7 +264,7 @@ def add_advice(outcome: Outcome, conflict_kind: ConflictKind | None, facts: Reco
     is_safety_open = outcome.safety == "safe" and facts.plan is not None and facts.plan.suspects_harm
     if (holds_back_servers and outcome.status is Status.HEALTHY) or is_safety_open:
         outcome = outcome.add_problems(Problem(ProblemKind.START_UNDECIDED))
-    elif outcome.safety == "safe" and plan and plan.restart.is_harmful:
+    elif outcome.safety == "safe" and facts.plan and facts.plan.restart.is_harmful:
         outcome = outcome.add_problems(Problem(ProblemKind.START_HARMFUL))
     if facts.plan and facts.plan.doubts and outcome.status is not Status.HEALTHY:
         plan = facts.plan
