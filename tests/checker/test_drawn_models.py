@@ -24,6 +24,8 @@ UNDECLARED_END = 18  # an undeclared end is the only doubt
 DECIDED_BY_FAULT = 11  # a leads_to that only a fault after its condition violates
 VIOLATED_BY_VARIANT = 6  # a violation that other options do not have
 UNCHECKED = 19  # a pass that leaves out a property because of its needs
+COUNTED_AS_VACUOUS = 14920070  # a pass with vacuous properties that are no guarantees
+UNWALKED_SHARING = 14920144  # a shared object in a step that the walks miss
 
 
 def assert_agreement(trial):
@@ -32,7 +34,7 @@ def assert_agreement(trial):
 
 
 @pytest.mark.long_except("13", "17", "18", "19")
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", [*range(20), COUNTED_AS_VACUOUS, UNWALKED_SHARING])
 def test_everything_agrees_with_the_oracle(seed, tmp_path):
     assert_agreement(run_trial(seed, tmp_path))
 

@@ -37,7 +37,9 @@ def list_missing(texts, output):
 
 
 def compare_command(trial, command, result):
-    with set_cross_check(is_on=trial.seed % 4 == 0):
+    # `result` had no cross-check, which can find a shared object in a step that no walk took.
+    may_miss_sharing = result.walks and trial.full_answer.graph.sharing
+    with set_cross_check(is_on=trial.seed % 4 == 0 and not may_miss_sharing):
         run, kind = run_command(f"{command} --workers=1 --verbose"), command.split()[1]
     expected = {
         "verdict": result.verdict,

@@ -61,12 +61,17 @@ def compare_gate(trial, result):
 
 
 def _list_required_texts(trial, result, status):
-    """Return what each report must have. A passing search only counts the unselected properties that it skips."""
-    unchecked = {*trial.answer.list_with_verdict("not checked")} - {*trial.answer.list_names("goal")}
-    if status != "passed" or result.walks or not unchecked or trial.case.query.properties:
+    """Return what each report must have. A passing search only counts the properties that it skips or leaves vacuous."""
+    answer = trial.answer
+    if status != "passed" or result.walks or trial.case.query.properties:
         return [caveat.text for caveat in result.caveats]
-    count = "1 property needs" if len(unchecked) == 1 else f"{len(unchecked)} properties need"
-    return [f"{count} other options", *(text for label, text in result.caveats if label != "Not checked")]
+    vacuous = filter(answer.is_vacuous, answer.list_with_verdict("holds"))
+    counted = {*answer.list_with_verdict("not checked"), *vacuous} - {*answer.list_names("goal")}
+    if not counted:
+        return [caveat.text for caveat in result.caveats]
+    count = "1 property needs" if len(counted) == 1 else f"{len(counted)} properties need"
+    others = (text for label, text in result.caveats if label not in ("Not checked", "Vacuous"))
+    return [f"{count} other options", *others]
 
 
 def _compare_reports(trial, kind, command, result, status):
