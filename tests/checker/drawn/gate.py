@@ -61,7 +61,7 @@ def compare_gate(trial, result):
 
 
 def _list_required_texts(trial, result, status):
-    """Return what each report must have. A passing search only counts the properties that it skips or leaves vacuous."""
+    """Return what each report must have. A passing search only counts its unchecked and vacuous properties."""
     answer = trial.answer
     if status != "passed" or result.walks or trial.case.query.properties:
         return [caveat.text for caveat in result.caveats]
