@@ -26,6 +26,8 @@ VIOLATED_BY_VARIANT = 6  # a violation that other options do not have
 UNCHECKED = 19  # a pass that leaves out a property because of its needs
 COUNTED_AS_VACUOUS = 14920070  # a pass with vacuous properties that are no guarantees
 UNWALKED_SHARING = 14920144  # a shared object in a step that the walks miss
+LOGGED_SHARING = 14920187  # a shared object in a step of the step log
+WIDENED_WALKS = 14920209  # walks with the options that a guarantee needs
 
 
 def assert_agreement(trial):
@@ -34,7 +36,9 @@ def assert_agreement(trial):
 
 
 @pytest.mark.long_except("13", "17", "18", "19")
-@pytest.mark.parametrize("seed", [*range(20), COUNTED_AS_VACUOUS, UNWALKED_SHARING])
+@pytest.mark.parametrize(
+    "seed", [*range(20), COUNTED_AS_VACUOUS, UNWALKED_SHARING, LOGGED_SHARING, WIDENED_WALKS]
+)
 def test_everything_agrees_with_the_oracle(seed, tmp_path):
     assert_agreement(run_trial(seed, tmp_path))
 

@@ -3,7 +3,7 @@
 import random
 import re
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from textwrap import indent
 
 from tests.checker.drawn.edits import REPAIRS, remove_violations, settle_doubts
@@ -87,9 +87,8 @@ class _Generator:
         if len(oracle.answer(query).graph.states) < MIN_STATES:
             return None
         failing_query = self._draw_failing_query(oracle, query)
-        # The graphs without the variant, and without the bounds that a guarantee needs, must be small too.
+        # The graph without the variant must be small too.
         oracle.answer(Query(oracle.answer(query).options))
-        oracle.answer(replace(query, is_for_walks=True))
         return Case(source, self._draw_repair(source, failing_query), query, failing_query, self._is_lopsided)
 
     def _chance(self, probability):

@@ -21,7 +21,6 @@ class Query:
     options: dict = field(default_factory=dict)
     variants: tuple = ()
     properties: tuple = ()
-    is_for_walks: bool = False
 
     @property
     def keywords(self):
@@ -88,7 +87,7 @@ class Oracle:
 
     def _list_guarantee_needs(self, query):
         """Yield the options with which a plain check exercises each guarantee, unless the query sets a lower one."""
-        if query.properties or query.variants or query.is_for_walks:
+        if query.properties or query.variants:
             return
         for prop in map(self.properties.get, self.model.guarantees):
             if prop.exercised_by:

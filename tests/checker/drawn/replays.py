@@ -32,7 +32,6 @@ def compare_stored_violation(trial, tests):
     if not (query := trial.case.failing_query):
         return
     has_walks = "goal" not in query.properties and trial.random.random() < 0.25
-    query = replace(query, is_for_walks=has_walks)
     flags = (*format_walk_flags(trial, FEW_WALKS), "--workers=1") if has_walks else ("--workers=1",)
     command = trial.format_command(
         "simulate" if has_walks else "check", query, *flags, "--write-test=written.py"

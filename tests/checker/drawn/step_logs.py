@@ -37,8 +37,9 @@ def compare_step_log(trial):
         logged=logged,
     ).verdict
     absent = set() if logged else set(actions) - {line["action"] for line in lines}
-    if _has_matching_run(answer, lines, set(unlogged)):
-        expected = "conforms"
+    if _has_matching_run(answer, lines, set(unlogged), avoided=graph.sharing):
+        # The validation may also have tried a step that depends on a shared object.
+        expected = "inconclusive" if verdict == "inconclusive" and graph.sharing else "conforms"
     elif _has_matching_run(answer, lines, absent.union(unlogged)):
         expected = "inconclusive"
     else:  # a matching run may lie beyond a bound
@@ -63,13 +64,20 @@ def _describe_step(graph, edge):
     }
 
 
-def _has_matching_run(answer, lines, inferred):
+def _has_matching_run(answer, lines, inferred, avoided=()):
     """Return whether a run without a violation has these steps, and perhaps others of the ``inferred`` actions."""
     graph, checked = answer.graph, set(answer.list_with_verdict("holds", "violated"))
     invariants = checked.intersection(answer.list_names("invariant"))
     safe = graph.everything.difference(*map(answer.find_violating, invariants))
     steps = [
-        [edge for edge in edges if edge.target in safe and not edge.failed & checked] for edges in graph.edges
+        [
+            edge
+            for edge in edges
+            if edge.target in safe
+            and not edge.failed & checked
+            and (number, edge.transition.name, edge.arguments) not in avoided
+        ]
+        for number, edges in enumerate(graph.edges)
     ]
     states = safe.intersection(graph.initial)
     for line in lines:

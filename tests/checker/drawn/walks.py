@@ -1,7 +1,5 @@
 """Compares random walks with the oracle. They may miss a violation, but must claim nothing that is false."""
 
-from dataclasses import replace
-
 from tests.checker.drawn.counterexamples import compare_counterexamples, compare_run_to_end
 from tests.checker.drawn.oracle import LIVENESS_KINDS
 from tests.checker.drawn.pass_rule import accepts_every_end, find_undeclared_ends, list_important
@@ -35,7 +33,6 @@ def compare_walks(trial):
 def _compare_simulation(trial, model, query, walks=FEW_WALKS):
     simulation, options = Simulation(trial.seed, walks), Options(query.properties)
     result = simulate(model, query.options, simulation, options, variant=query.variants)
-    query = replace(query, is_for_walks=True)
     answer = trial.oracle.answer(query)
     subject = trial.format_command("simulate", query, *format_walk_flags(trial, walks))
     trial.expect(
