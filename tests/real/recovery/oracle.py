@@ -53,7 +53,9 @@ def start_server(data_dir, jars):
             time.sleep(0.1)
         raise TimeoutError(f"the server in {home} neither voted nor exited")
     finally:
-        ensemble.kill(1)
+        # `ensemble.kill` would wait for complete files, which a damaged directory may never have.
+        ensemble.processes[1].kill()
+        ensemble.stop()
         shutil.rmtree(ensemble.folder)
 
 
