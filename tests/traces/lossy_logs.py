@@ -151,15 +151,13 @@ def main():
     totals = {change: Counter() for change in options.change or CHANGES}
     for folder in options.folders:
         with tempfile.TemporaryDirectory() as scratch:
-            copy = shutil.copytree(folder, Path(scratch, folder.name), copy_function=shutil.copyfile)
-            for path in [copy, *copy.rglob("*")]:
-                path.chmod(0o700)
-                if (
-                    options.logs_only
-                    and path.is_file()
-                    and not path.name.startswith(("zookeeper.log", "zoo.cfg"))
-                ):
-                    path.unlink()
+            copy = Path(scratch, folder.name)
+            for pattern in ("*/zookeeper.log*", "*/zoo.cfg*") if options.logs_only else ("**/*",):
+                # An empty version-2 would count as a wiped disk, so only files are copied.
+                for path in filter(Path.is_file, folder.glob(pattern)):
+                    target = copy / path.relative_to(folder)
+                    target.parent.mkdir(parents=True, exist_ok=True)
+                    shutil.copyfile(path, target)
             sweep = Sweep(copy)
             print(f"{folder.name}: {sweep.original.status}", flush=True)
             for change, counts in totals.items():
