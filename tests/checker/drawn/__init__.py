@@ -17,6 +17,8 @@ on the lassos of the whole graph, with its faults and stuttering steps.
 - Stepping, `replay`, written tests and `validate --model` must agree with the oracle on violations. `replay` and
   written tests must also agree after the repair.
 
+The score in docs/accuracy.md is that of 300 seeds from 14921000.
+
 Each model takes about two CPU seconds. After a disagreement, the test keeps the model's folder, and prints commands
 that reproduce it. `--warm-caches` repeats the native searches with the transitions that the first run cached.
 `--engines-only` runs only the plain searches in each engine.

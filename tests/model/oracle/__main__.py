@@ -11,7 +11,7 @@ stored mutants and `zab`.
 
 The oracle does not check liveness, or what a server keeps on disk.
 
-The score in docs/accuracy.md is that of 202 seeds from 9417000.
+The score in docs/accuracy.md is that of 202 seeds from 14930000.
 """
 
 import argparse

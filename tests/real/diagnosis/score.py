@@ -8,18 +8,19 @@ A fault counts as *named* if `validate` reports its kind and each server at faul
 none of the servers that it blames had that fault. Two causes can leave the same evidence, such as a partition and a
 firewall on the election port. `validate` may then report either.
 
-The scores in docs/accuracy.md are those of 40 held-out seeds from 10900000, on releases from 3.6.4 to 3.9.6. Ten
-ensembles get only maintenance, and each of the others gets a different fault. The main scores are those of the view
-with text logs, disks and saved `srvr` output.
+The scores in docs/accuracy.md are those of 40 held-out seeds from 14910000, on releases from 3.6.2 to 3.10.0. Ten
+ensembles get only maintenance, of which one failed to record, and each of the others gets a different fault. The main
+scores are those of the view with text logs, disks and saved `srvr` output.
 
 The campaign has no packet captures or simultaneous faults, and only one log layout. The other results of those seeds
 are:
 
-- In all 25 recordings made after recovery, `validate` still names the past fault.
-- With text logs alone, it names the ongoing fault in 27 of 30 recordings.
-- With either input, one healthy recording is inconclusive.
-- Each recording has 15 views with part of its evidence, such as the WARN lines. None of the 325 that show a fault is
-  `healthy`, and none of the 570 of healthy ensembles is broken.
+- In 24 of the 25 recordings made after recovery, `validate` still names the past fault.
+- With text logs alone, it names the ongoing fault in 26 of 30 recordings.
+- Three of the five healthy recordings that are inconclusive follow a restart of a quorum. Two targets are therefore
+  missed: 86% of the healthy recordings pass, and 90% of the statuses with complete logs and disks are exact.
+- Each recording has 15 views with part of its evidence, such as the WARN lines. None of the 319 that show a fault is
+  `healthy`, and none of the 555 of healthy ensembles is broken.
 """
 
 from __future__ import annotations

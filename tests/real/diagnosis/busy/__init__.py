@@ -24,9 +24,9 @@ ZooKeeper's bugs in loading a snapshot (docs/found/zookeeper-restart-loses-znode
 the servers' trees differ or a server exits. A snapshot that would load wrongly does not count as damage until a server
 loads it.
 
-The scores in docs/accuracy.md are those of 19 ensembles of 3.8.0, 3.8.6 and 3.9.6, with seeds from 105400.
-
-They are held out, except from one rule in the check of `UncommittedDiscarded`. No copy with lost writes was `healthy`,
-even with cut text logs. `validate` could check `UncommittedDiscarded` in 36 of the 38 copies whose disks show an epoch
-change, although many have cut text logs.
+The scores in docs/accuracy.md are those of 14 held-out seeds from 14950000, on releases from 3.6.2 to 3.10.0. One run
+ended early, because a server exited. `validate` could check `UncommittedDiscarded` in all 35 copies whose disks show an
+epoch change. No loss passes with logs that begin at the last start. Two pass with logs that begin after the last
+election, with both guarantees undecided. One disk still has some of those writes, but no file shows that they were
+committed. That misses a target, as do the share of intact copies that pass, and their median of 12 lines of output.
 """

@@ -14,12 +14,14 @@ the beginning and the end of each election, and drops either the earlier or the 
 at the election of each leader. `CommittedSurvives` must never hold at the change that lost the write. It can hold for
 the recording if all logs begin after the loss.
 
-The scores in docs/accuracy.md are those of `fail-over` with seeds 76000 to 76009 on 3.6.4, 3.8.6 and 3.9.6, and of
+The scores in docs/accuracy.md are those of `fail-over` with seeds 14940000 to 14940009 on 3.8.4 to 3.9.5, and of
 `operate --losing` with seeds 74001 to 74057, 74201 and 74204 on 3.8.0, 3.8.6 and 3.9.6.
 
-With appended INFO logs and all disks, all ten ensembles of `fail-over` are `healthy`. A *view* of `score-cuts` is one
-distinct combination of disks and cuts. The 7 write-losing schedules have 1,256 views, and 21 losses of the random
-operator have 3,702. With complete logs and disks, all 28 are reported as `data loss`. `CommittedSurvives` holds at the
-change that lost in no view. It holds for the recording in 9 views of the operator's losses, in which all logs begin
-after the loss. In 101 views, another change than the one that lost is `violated`.
+Six of the ten ensembles of `fail-over` are `healthy`. The others are inconclusive, because the copies have no probe,
+and a start from their disks could lose writes.
+
+A *view* of `score-cuts` is one distinct combination of disks and cuts. The 7 write-losing schedules have 1,256 views,
+and 21 losses of the random operator have 3,702. With complete logs and disks, all 28 are reported as `data loss`.
+`CommittedSurvives` holds at the change that lost in no view. It holds for the recording in 9 views of the operator's
+losses, in which all logs begin after the loss. In 101 views, another change than the one that lost is `violated`.
 """
