@@ -38,7 +38,7 @@ PAXOS = shlex.quote(str(Path(__file__).with_name("user_models") / "actor_paxos.p
 MAXRSS_UNIT = 1 if sys.platform == "darwin" else 1024  # bytes
 
 # Each matches the output of a complete search without a violation, and captures the number of distinct states.
-STATERIGHT_RESULT = r'(?ms)^Done\. states=\d+, unique=(\d+),(?!.*" counterexample )'
+STATERIGHT_RESULT = r'(?ms)^(?:Done|Exhaustive)\. states=\d+, unique=(\d+),(?!.*" counterexample )'
 SPIN_RESULT = r"errors: 0\s+(\d+) states, stored"
 
 
