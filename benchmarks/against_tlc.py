@@ -7,7 +7,7 @@ a user would write them, so do not tune them.
 
 A language model wrote all five. For `quorum_register.py` and `bakery.py`, it had only the guide to writing a model, and
 it also wrote the TLA+ specifications. For `token_ring.py` and `multipaxos_of.py`, TLC checks the specifications of the
-TLA+ examples, without their type invariants. The published figures are from TLC cc6b616, with a heap of 3 GB.
+TLA+ examples, without their type invariants. The published figures are from TLC 7695719, with a heap of 3 GB.
 """
 
 from __future__ import annotations

@@ -5,8 +5,8 @@
 The folders are clones of github.com/anishathalye/porcupine and github.com/jepsen-io/knossos. `--porcupine-tests` is
 Porcupine's compiled test program, which checks the same histories.
 
-The score in docs/accuracy.md is that of the 102 histories of etcd in Porcupine 55508eb, and the 120 of `cas-register`
-in Knossos 9b2c79e.
+The score in docs/accuracy.md is that of the 102 histories of etcd in Porcupine 97cd067, and the 120 of `cas-register`
+in Knossos 21d60ab.
 
 The inconclusive histories have no successful operation, and Knossos calls them valid.
 

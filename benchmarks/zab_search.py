@@ -5,7 +5,7 @@
     .venv/bin/python benchmarks/zab_search.py --tlc tla2tools.jar --spec Zab.tla
 
 Runs are consecutive, so their ratios hold on a noisy machine, unlike the absolute times. `--spec` is
-`zookeeper-specifications/protocol-spec/Zab.tla` of Apache ZooKeeper. The published figures are from TLC cc6b616, with a
+`zookeeper-specifications/protocol-spec/Zab.tla` of Apache ZooKeeper. The published figures are from TLC 7695719, with a
 heap of 3 GB.
 """
 
