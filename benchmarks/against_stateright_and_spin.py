@@ -7,10 +7,9 @@ left out. All tools must pass with the same number of states. zabcheck starts wi
 the model before each search, which counts only toward the time from an edit to the answer. Stateright's examples use
 every available core, and only Linux can restrict them to one.
 
-The published figures are from Stateright 0.31, built by Rust 1.95 with its libraries already compiled, and from SPIN
-6.5.2, which runs a translation of `two-phase-commit` compiled with `-O2 -DSAFETY -DNOREDUCE`. The machine was busy.
-They are medians of three runs, except for `--rms 9` (one run) and Paxos (two). The script cannot measure a peak memory
-below 14 MiB.
+The published figures are from Stateright 86fbdef (after 0.31), built by Rust 1.100 with its libraries already compiled,
+and from SPIN 6.5.2, which runs a translation of `two-phase-commit` compiled with `-O2 -DSAFETY -DNOREDUCE`. The machine
+was busy. The script cannot measure a peak memory below 17 MiB.
 """
 
 from __future__ import annotations
