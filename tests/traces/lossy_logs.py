@@ -152,11 +152,12 @@ def main():
     for folder in options.folders:
         with tempfile.TemporaryDirectory() as scratch:
             copy = Path(scratch, folder.name)
-            for pattern in ("*/zookeeper.log*", "*/zoo.cfg*") if options.logs_only else ("**/*",):
-                # An empty version-2 would count as a wiped disk, so only files are copied.
-                for path in filter(Path.is_file, folder.glob(pattern)):
-                    target = copy / path.relative_to(folder)
-                    target.parent.mkdir(parents=True, exist_ok=True)
+            # An empty version-2 counts as a wiped disk, so it is copied only with the other data.
+            patterns = ("*/zookeeper.log*", "*/zoo.cfg*") if options.logs_only else ("**/*",)
+            for path in (path for pattern in patterns for path in folder.glob(pattern)):
+                target = copy / path.relative_to(folder)
+                (target if path.is_dir() else target.parent).mkdir(parents=True, exist_ok=True)
+                if path.is_file():
                     shutil.copyfile(path, target)
             sweep = Sweep(copy)
             print(f"{folder.name}: {sweep.original.status}", flush=True)
