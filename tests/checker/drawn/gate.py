@@ -63,11 +63,9 @@ def compare_gate(trial, result):
 def _list_required_texts(trial, result, status):
     """Return what each report must have. A passing search only counts its unchecked and vacuous properties."""
     answer = trial.answer
-    if status != "passed" or result.walks or trial.case.query.properties:
-        return [caveat.text for caveat in result.caveats]
     vacuous = filter(answer.is_vacuous, answer.list_with_verdict("holds"))
     counted = {*answer.list_with_verdict("not checked"), *vacuous} - {*answer.list_names("goal")}
-    if not counted:
+    if status != "passed" or result.walks or not counted or trial.case.query.properties:
         return [caveat.text for caveat in result.caveats]
     count = "1 property needs" if len(counted) == 1 else f"{len(counted)} properties need"
     others = (text for label, text in result.caveats if label not in ("Not checked", "Vacuous"))
