@@ -27,6 +27,7 @@ loads it.
 The scores in docs/accuracy.md are those of 14 held-out seeds from 14950000, on releases from 3.6.2 to 3.10.0. One run
 ended early, because a server exited. `validate` could check `UncommittedDiscarded` in all 35 copies whose disks show an
 epoch change. No loss passes with logs that begin at the last start. Two pass with logs that begin after the last
-election, with both guarantees undecided. One disk still has some of those writes, but no file shows that they were
-committed. That misses a target, as do the share of intact copies that pass, and their median of 12 lines of output.
+election, and `CommittedSurvives` is undecided in both. In one, a disk still has some of the lost writes, but no file
+shows that they were committed. That misses a target, as do the share of intact copies that pass, and their median of 12
+lines of output.
 """
